@@ -19,7 +19,7 @@ import zipfile
 
 from framework import ROOT, layouts
 from framework.release_mirror import Signer
-from released.versions import COMMITS
+from released.versions import COMMITS, LATEST
 
 from tools.live_server import release as release_file
 from tools.release import checks
@@ -31,7 +31,7 @@ from .images import Failed, image
 PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.41"))
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
 THIS = "this"
-PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS["0.8.0"]
+PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS[LATEST]
 # These releases are installed with their own playbooks. An upgrade from the second skips a data format.
 RELEASE_COMMITS = {PREVIOUS: PREVIOUS_COMMIT, "previous_format": COMMITS["0.4.0"], "0.5.0": COMMITS["0.5.0"]}
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A check that the inventories of released versions work on a cluster that those versions have configured.
+"""A check that the inventory of the latest release works on a cluster that this release has configured.
 
-python3 check_inventories.py CHECKOUT
+.venv/bin/python check_inventories.py CHECKOUT
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from typing import Any
 from faults import Fault, report
 from replay import Replay, load
 from servers import Server, environment, make, ports
+from versions import LATEST
 
 HERE = Path(__file__).resolve().parent
 
@@ -116,10 +117,7 @@ def check(checkout: Path, version: Path) -> list[str]:
 
 def main() -> int:
     checkout = Path(sys.argv[1]).resolve()
-    faults = []
-    for path in sorted(HERE.glob("*/inventory.yml")):
-        faults += [f"{path.parent.name}, inventory: {fault}" for fault in check(checkout, path.parent)]
-    return report(faults)
+    return report([f"{LATEST}, inventory: {fault}" for fault in check(checkout, HERE / LATEST)])
 
 
 if __name__ == "__main__":

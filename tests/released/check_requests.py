@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A check that recorded requests get the responses that the released versions gave.
+"""A check that recorded requests get the responses that the latest release gave.
 
-    python3 check_requests.py CHECKOUT
+    .venv/bin/python check_requests.py CHECKOUT
 
 Statuses and fields must stay. New fields, and the wording of errors and warnings, may differ.
 """
@@ -16,6 +16,7 @@ from faults import report
 from replay import Exchange, Replay, load
 from servers import ports
 from sets import new_server
+from versions import LATEST
 
 HERE = Path(__file__).resolve().parent
 
@@ -35,10 +36,7 @@ def check(program: Path, exchanges: list[Exchange]) -> list[str]:
 
 def main() -> int:
     program = Path(sys.argv[1]).resolve() / ".venv" / "bin" / "holdfast"
-    faults = []
-    for path in sorted(HERE.glob("*/requests.jsonl")):
-        faults += [f"{path.parent.name}, {fault}" for fault in check(program, load(path))]
-    return report(faults)
+    return report([f"{LATEST}, {fault}" for fault in check(program, load(HERE / LATEST / "requests.jsonl"))])
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A check that a checkout still offers the interface of every released version.
+"""A check that a checkout still offers the interface of the latest release.
 
-    python3 check_surface.py CHECKOUT
+    .venv/bin/python check_surface.py CHECKOUT
 
 Run `make venv` in CHECKOUT first.
 """
@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from faults import report
+from versions import LATEST
 
 HERE = Path(__file__).resolve().parent
 # Types that take all that another one takes, and mean the same by it.
@@ -113,10 +114,8 @@ def main() -> int:
     if result.returncode:
         return report([f"surface.py cannot read this checkout: {result.stderr.strip().splitlines()[-1]}"])
     now = json.loads(result.stdout)
-    released = sorted(HERE.glob("*/surface.json"))
-    return report(
-        [f"{path.parent.name}, {fault}" for path in released for fault in compare(json.loads(path.read_text()), now)]
-    )
+    released = json.loads((HERE / LATEST / "surface.json").read_text())
+    return report([f"{LATEST}, {fault}" for fault in compare(released, now)])
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A script that creates the data sets of a released version.
 
-    python3 make_data.py CHECKOUT tests/released/VERSION SET …
+    .venv/bin/python make_data.py CHECKOUT tests/released/VERSION SET …
 
 CHECKOUT is a clone of that version after `make venv`. PostgreSQL must be installed. Name only the sets whose stored
 form is new; `main` lists them.

@@ -1,14 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A script that prints the public interface of a checkout as JSON.
+"""A script that prints the documented interface of a checkout as JSON.
 
-CHECKOUT/.venv/bin/python surface.py CHECKOUT > VERSION/surface.json
+CHECKOUT/.venv/bin/python surface.py CHECKOUT
 """
 
 from __future__ import annotations
 
 import json
 import re
-import subprocess
 import sys
 from pathlib import Path
 
@@ -18,11 +17,31 @@ from facts import Facts
 
 
 def make(root: Path, facts: Facts) -> None:
-    """Collect the targets that `make help` shows, and their variables."""
-    text = subprocess.run(["make", "-s", "-C", root, "help"], capture_output=True, text=True, check=True).stdout
-    facts.names["make: targets"] = re.findall(r"^ *make ([\w-]+)", text, re.MULTILINE)
-    variables = re.findall(r"^([A-Z]+) \?=", (root / "Makefile").read_text(), re.MULTILINE)
-    facts.names["make: variables"] = sorted({*variables, *re.findall(r"\b([A-Z_]+)=", text)})
+    """Collect the targets and variables of `make` that the README and the guides name."""
+    text = read_pages(root, "start/*.md", "operate/*.md", "use/*.md")
+    makefile = (root / "Makefile").read_text()
+    targets = set(re.findall(r"\bmake ([a-z-]+)", text))
+    facts.names["make: targets"] = sorted(name for name in targets if f"\n{name}:" in makefile)
+    variables = re.findall(r"^([A-Z]+) \?=", makefile, re.MULTILINE)
+    facts.names["make: variables"] = sorted(name for name in variables if f"{name}=" in text)
+
+
+def remove_undocumented(root: Path, facts: Facts) -> None:
+    """Remove the environment variables and the server's settings that no page for users names."""
+    folders = ("start", "operate", "use", "reference", "generated")
+    words = set(re.findall(r"\w+", read_pages(root, "*.md", *(f"{folder}/*.md" for folder in folders))))
+    # The manual says once that each BAO_ variable can be spelled with VAULT_.
+    facts.variables &= words | {word.replace("BAO_", "VAULT_") for word in words}
+    facts.variables -= {"HOME", "USER"}  # The manual uses these words as placeholders.
+    for title, settings in facts.options.items():
+        if title.startswith("configuration, "):
+            facts.options[title] = {name: about for name, about in settings.items() if name in words}
+
+
+def read_pages(root: Path, *patterns: str) -> str:
+    """Return the text of the README, and of the pages in docs/ that match a pattern."""
+    pages = [root / "README.md", *(page for pattern in patterns for page in (root / "docs").glob(pattern))]
+    return "".join(page.read_text() for page in pages)
 
 
 def main() -> None:
@@ -36,6 +55,7 @@ def main() -> None:
     surface_node.api(root, facts, program)
     surface_node.metrics(root, facts)
     surface_node.configuration(root, facts, program)
+    remove_undocumented(root, facts)
     facts.names["environment variables"] = sorted(facts.variables)
     parts = []
     for kind in ("names", "options", "constraints"):

@@ -22,6 +22,8 @@ from facts import Caught, Facts, catch, table
 OPTION_KEYS = ("type", "elements", "choices", "default", "required", "aliases")  # of an option
 CONSTRAINTS = ("mutually_exclusive", "required_together", "required_one_of", "required_if", "required_by")
 PRIVATE = "Private."
+INTERNAL = "Internal."
+KINDS = ("module", "filter", "lookup", "inventory", "callback")
 
 
 def plugins(root: Path, facts: Facts) -> None:
@@ -29,7 +31,7 @@ def plugins(root: Path, facts: Facts) -> None:
     environment = {**os.environ, "ANSIBLE_COLLECTIONS_PATH": str(root / "build"), "ANSIBLE_HOME": tempfile.gettempdir()}
     command = [Path(sys.executable).with_name("ansible-doc"), "--metadata-dump", "holdfast.raft"]
     documentation = json.loads(subprocess.run(command, env=environment, capture_output=True, check=True).stdout)["all"]
-    for kind in ("module", "filter", "lookup", "inventory", "callback"):
+    for kind in KINDS:
         for name, about in documentation[kind].items():
             facts.options[f"{kind} {name}"] = _options(about["doc"].get("options") or {})
             facts.names[f"{kind} {name}, what it returns"] = sorted(public_results(about.get("return") or {}))
@@ -51,13 +53,15 @@ def plugins(root: Path, facts: Facts) -> None:
             [rule, *_words(group)] for rule in CONSTRAINTS for group in _groups(named.get(rule) or ())
         ]
         facts.variables.update(name for item in spec.values() for name in (*item.get("fallback", ()), (), ())[1])
-    for name, about in documentation["module"].items():
-        remove_private(facts, f"module {name}", about["doc"])
+    for kind in KINDS:
+        for name, about in documentation[kind].items():
+            remove_private(facts, f"{kind} {name}", about["doc"])
 
 
 def remove_private(facts: Facts, title: str, documentation: dict[str, Any]) -> None:
-    """Remove a module that is marked as private, or else its options that are."""
-    if PRIVATE in documentation["short_description"]:
+    """Remove a plugin that is internal, private or deprecated, or else its options that are private."""
+    summary = documentation["short_description"]
+    if INTERNAL in summary or PRIVATE in summary or "deprecated" in documentation:
         del facts.options[title], facts.names[f"{title}, what it returns"]
         facts.constraints.pop(title, None)
     else:

@@ -20,9 +20,12 @@ import check_inventories
 import check_requests
 from check_surface import compare
 from facts import Facts
+from faults import report
 from replay import load
-from sets import audit_error
+from sets import audit_error, response_error
+from surface import remove_undocumented
 from surface_collection import public_results, remove_private
+from versions import COMMITS, LATEST
 
 pytestmark = pytest.mark.gate
 
@@ -87,24 +90,74 @@ def test_additions_are_fine() -> None:
     assert changed(add) == []
 
 
-@pytest.mark.parametrize("summary", ["Join a server", "Internal. Join a server"])
-def test_private_options_are_not_recorded(summary: str) -> None:
+def test_private_options_are_not_recorded() -> None:
     private = {"description": ["Private. For the playbooks."]}
     documented = {"later": private, "needed": private, "url": {"suboptions": {"later": private}}}
     kept = {"port": {}, "needed": {"required": True}}
     facts = Facts()
     facts.options = {"module join": {**kept, "later": {}, "url": {"options": {"later": {}, "host": {}}}}}
-    remove_private(facts, "module join", {"short_description": summary, "options": documented})
+    remove_private(facts, "module join", {"short_description": "Join a server", "options": documented})
     assert facts.options == {"module join": {**kept, "url": {"options": {"host": {}}}}}
 
 
-def test_private_modules_and_results_are_not_recorded() -> None:
+@pytest.mark.parametrize(
+    "documentation",
+    [{"short_description": "Internal. Reload"}, {"short_description": "Reload", "deprecated": {"why": "Unused"}}],
+)
+def test_internal_and_deprecated_plugins_are_not_recorded(documentation: dict[str, Any]) -> None:
     facts = Facts()
     facts.options = {"module later": {}}
     facts.names = {"module later, what it returns": []}
-    remove_private(facts, "module later", {"short_description": "Internal. Private. Reload"})
+    remove_private(facts, "module later", documentation)
     assert (facts.options, facts.names) == ({}, {})
 
+
+def test_undocumented_variables_and_settings_are_not_recorded(tmp_path: Path) -> None:
+    (tmp_path / "README.md").write_text("Set `BAO_ADDR` and `ui`, and log in as USER.")
+    (tmp_path / "docs/develop").mkdir(parents=True)
+    (tmp_path / "docs/develop/testing.md").write_text("Set `BAO_BIN` and `profiling`.")
+    facts = Facts(variables={"BAO_ADDR", "VAULT_ADDR", "BAO_BIN", "USER"})
+    facts.options = {"configuration, the top level": {"ui": {}, "profiling": {}}}
+    remove_undocumented(tmp_path, facts)
+    assert facts.variables == {"BAO_ADDR", "VAULT_ADDR"}
+    assert facts.options == {"configuration, the top level": {"ui": {}}}
+
+
+@pytest.mark.parametrize(
+    ("heading", "is_allowed"),
+    [
+        ("# pending.yml: It leaked.\n# More of the reason.", True),
+        ("# consumed.yml: It leaked.", True),
+        ("# It leaked.", False),
+        ("# pending.yml: Another entry.\n", False),
+        ("# missing.yml: It leaked.", False),
+        ("# minor.yml: It leaked.", False),
+        ("# earlier.yml: It leaked.", False),
+    ],
+)
+def test_a_break_needs_its_changelog_fragment(
+    heading: str, is_allowed: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    breaks = {"breaking_changes": ["Do this."]}
+    releases = {
+        LATEST: {"changes": breaks, "fragments": ["earlier.yml"]},
+        "99.0.0": {"changes": breaks, "fragments": ["consumed.yml"]},
+    }
+    files = {
+        "tests/corrected.txt": f"{heading}\n{COMMITS[LATEST][:7]}, playbooks: grow is gone\n",
+        "changelogs/changelog.yaml": json.dumps({"releases": releases}),
+        "changelogs/fragments/pending.yml": json.dumps(breaks),
+        "changelogs/fragments/minor.yml": json.dumps({"minor_changes": ["More."]}),
+    }
+    monkeypatch.chdir(tmp_path)
+    for name, text in files.items():
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        Path(name).write_text(text)
+    assert report([f"{LATEST}, playbooks: grow is gone"]) == report([]) == int(not is_allowed)
+    assert report([f"{LATEST}, playbooks: build is gone"]) == 1
+
+
+def test_private_results_are_not_recorded() -> None:
     private = {"description": "Private. For the playbooks."}
     results = {"later": private, "node": {"type": "dict", "contains": {"later": private, "id": {"type": "str"}}}}
     assert list(public_results(results)) == ["node (dict)", "node.id (str)"]
@@ -125,7 +178,7 @@ def faults_of(name: str, tmp_path: Path, change: Callable[[dict[str, Any]], Any]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     *faults, count = result.stdout.splitlines()
     assert (result.returncode, count.split()[0]) == (1, str(len(faults)))
-    return [fault.removeprefix(f"{archive.parts[-3]} ") for fault in faults]
+    return [fault.removeprefix(f"{COMMITS[archive.parts[-3]][:7]} ") for fault in faults]
 
 
 def question(spec: dict[str, Any], ask: str, **fields: Any) -> dict[str, Any]:
@@ -207,13 +260,19 @@ def test_another_seal(name: str, title: str, tmp_path: Path) -> None:
     assert faults == [f"{name}{title}: root asks GET sys/seal-status: answer.recovery_seal is True instead of False"]
 
 
+@pytest.mark.parametrize(("number", "fault"), [(2, ""), (3, ""), (4, "data.format is less than 4")])
+def test_the_format_may_rise_and_must_not_fall(number: int, fault: str) -> None:
+    asked = {"ask": "GET sys/storage/raft/upgrade", "status": 200, "data": {"format": number}}
+    assert response_error(asked, SimpleNamespace(status=200, json={"data": {"format": 3}})) == fault
+
+
 def test_an_upgrade_that_is_not_finished(tmp_path: Path) -> None:
     def change(spec: dict[str, Any]) -> None:
-        question(spec, "GET sys/storage/raft/upgrade")["data"]["format"] = 2
+        question(spec, "GET sys/storage/raft/upgrade")["data"]["format"] = 99
         del spec["snapshot"]
 
     assert faults_of("upgraded", tmp_path, change) == [
-        "upgraded: root asks GET sys/storage/raft/upgrade: data.format is 3 instead of 2"
+        "upgraded: root asks GET sys/storage/raft/upgrade: data.format is less than 99"
     ]
 
 
@@ -250,10 +309,10 @@ def test_a_recovery_that_is_not_whole(tmp_path: Path) -> None:
 
 def test_a_second_upgrade_that_is_not_finished(tmp_path: Path) -> None:
     def change(spec: dict[str, Any]) -> None:
-        question(spec, "GET sys/storage/raft/upgrade")["data"]["format"] = 3
+        question(spec, "GET sys/storage/raft/upgrade")["data"]["format"] = 99
         del spec["snapshot"]
 
-    fault = "upgraded-twice: root asks GET sys/storage/raft/upgrade: data.format is 4 instead of 3"
+    fault = "upgraded-twice: root asks GET sys/storage/raft/upgrade: data.format is less than 99"
     assert faults_of("upgraded-twice", tmp_path, change) == [fault]
 
 
@@ -317,7 +376,7 @@ def test_a_job_that_writes_again(tmp_path: Path) -> None:
 
 
 def test_responses_that_differ_from_the_recording() -> None:
-    exchanges = [exchange for exchange in load(HERE / "0.3.0" / "requests.jsonl") if exchange["title"] == "hvac"]
+    exchanges = [exchange for exchange in load(HERE / LATEST / "requests.jsonl") if exchange["title"] == "hvac"]
     by_path = {exchange["path"]: exchange for exchange in exchanges}
     by_path["sys/policy/app"]["status"] = 200
     by_path["auth/approle/login"]["response"]["auth"]["lease_duration"] = 60
@@ -327,14 +386,15 @@ def test_responses_that_differ_from_the_recording() -> None:
     login["entity_id"] = group_id
     assert check_requests.check(Path(PROGRAM), exchanges) == [
         "hvac: PUT sys/policy/app: status 204 instead of 200",
-        "hvac: POST auth/approle/login: response.auth.lease_duration is 3600 instead of 60",
         f"hvac: POST auth/userpass/login/ann: response.auth.entity_id is '{entity_id}' instead of '{group_id}'",
+        "hvac: POST auth/approle/login: response.auth.lease_duration is 3600 instead of 60",
     ]
 
 
 def test_an_inventory_that_is_refused(tmp_path: Path) -> None:
-    """Leave out the recorded writes, so that the inventory's limits without effect are new."""
-    shutil.copy(HERE / "0.3.0" / "inventory.yml", tmp_path)
+    """Add a limit that would have no effect."""
+    text = (HERE / LATEST / "inventory.yml").read_text()
+    (tmp_path / "inventory.yml").write_text(text.replace("type: kv-v2,", "type: kv-v2, options: {max_versions: 5},"))
     (tmp_path / "configure.jsonl").touch()
     faults = check_inventories.check(Path(PROGRAM).absolute().parents[2], tmp_path)
     assert [fault.partition(":")[0] for fault in faults] == ["configure fails", "build fails"]

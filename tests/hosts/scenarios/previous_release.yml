@@ -13,26 +13,33 @@ steps:
   - play: build
   - play: snapshot
     variables: {holdfast_snapshot_file: previous.snap}
-  - release: this
+  # Soon after a release, the checkout has the same version, or even the same server. `next` always differs.
+  - release: next
   - play: status
-    prints: &previous_version '(True True 0\.8\.0 .*){3}'
+    prints: &previous_version '(True True 0\.9\.0 .*){3}'
   - play: upgrade
     away: 1
   - shell: cat /etc/holdfast/default/turn  # The restart lock was taken over SSH, with sudo.
     host: vault1  # It led, being the first that was built.
     prints: restarts vault\d, since
+  - shell: &is_next grep -c 'the next release' /opt/holdfast/current/lib/*/site-packages/holdfast/cli/server.py || true
+    host: all
+    prints: ^1$
   - play: status
-    prints: &this_version '(True True (?!0\.8\.0)\d.*){3}'
+    prints: &any_version '(True True \d.*){3}'
   - snapshots: 1
     kept: 99
   - release: previous
   - play: upgrade
     away: 1
+  - shell: *is_next
+    host: all
+    prints: ^0$
   - play: status
     prints: *previous_version
   - snapshots: 1
     kept: 99
-  - release: this
+  - release: next
   - play: upgrade
     variables: {holdfast_finish_upgrade: true}
     away: 1
@@ -42,5 +49,8 @@ steps:
   - play: restore
     variables: {holdfast_snapshot_file: previous.snap}
     outage: 10
+  - shell: *is_next
+    host: all
+    prints: ^1$
   - play: status
-    prints: *this_version
+    prints: *any_version

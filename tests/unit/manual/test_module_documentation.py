@@ -64,29 +64,3 @@ def test_the_modules_that_the_manual_calls_internal_say_so() -> None:
     assert listed
     assert {name for name, doc in docs.items() if doc["short_description"].startswith("Internal. ")} == listed
     assert {name for name, doc in docs.items() if doc["description"][0].startswith("Internal. ")} == listed
-
-
-def flattened(entries, place=""):
-    """Yield the dotted name and the description of each option or result. Those marked as private end their branch."""
-    for name, about in entries.items():
-        description = "".join(about.get("description", ""))
-        yield place + name, description
-        if not description.startswith("Private. "):
-            inner = about.get("suboptions") or about.get("contains") or about.get("options") or {}
-            yield from flattened(inner, f"{place}{name}.")
-
-
-def test_additions_to_internal_modules_are_marked_as_private() -> None:
-    promised = json.loads((pathlib.Path(__file__).parents[2] / "released/0.5.0/surface.json").read_text())
-    for name, page in documented().items():
-        summary = page["doc"]["short_description"]
-        if not summary.startswith("Internal. "):
-            continue
-        if f"module {name}" not in promised["options"]:
-            assert summary.startswith("Internal. Private. "), name
-            continue
-        options = dict(flattened(promised["options"][f"module {name}"]))
-        results = [entry.split()[0] for entry in promised["names"][f"module {name}, what it returns"]]
-        for entries, released in ((page["doc"].get("options"), options), (page["return"], results)):
-            for entry, description in flattened(entries or {}):
-                assert description.startswith("Private. ") == (entry not in released), f"{name}: {entry}"

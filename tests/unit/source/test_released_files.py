@@ -7,7 +7,7 @@ import hashlib
 import json
 import pathlib
 
-from ansible_collections.holdfast.raft.tests.released.versions import COMMITS
+from ansible_collections.holdfast.raft.tests.released.versions import COMMITS, LATEST
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 RELEASED = ROOT / "tests" / "released"
@@ -23,7 +23,15 @@ def test_the_files_of_released_versions_are_unchanged() -> None:
 
 def test_the_data_come_from_the_commits_of_their_versions() -> None:
     manifests = RELEASED.glob("*/data/manifest.json")
-    assert {path.parts[-3]: json.loads(path.read_bytes())["commit"] for path in manifests} == COMMITS
+    commits = {path.parts[-3]: json.loads(path.read_bytes())["commit"] for path in manifests}
+    assert commits
+    assert commits.items() <= COMMITS.items()
+
+
+def test_only_the_latest_release_has_its_interface_recorded() -> None:
+    files = {str(path.relative_to(RELEASED)) for path in RELEASED.glob("[0-9]*/*") if path.is_file()}
+    names = ("surface.json", "requests.jsonl", "configure.jsonl", "inventory.yml")
+    assert files == {f"{LATEST}/{name}" for name in names}
 
 
 def test_the_manual_names_the_commit_of_each_version() -> None:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# An inventory for version 0.4.0. The check adds the hosts.
+# An inventory for version 0.9.0. The check adds the hosts.
 holdfast:
   vars:
     holdfast_cluster_name: shop
@@ -45,4 +45,28 @@ holdfast:
       - {path: sys/mounts/transit, data: {type: transit}}
       - {path: transit/keys/orders, data: {type: aes256-gcm96}}
       - {path: transit/keys/orders/config, data: {auto_rotate_period: 720h}}
+      - {path: pki/config/urls, data: {ocsp_servers: ["https://shop.test/v1/pki/ocsp"]}}
+      - {path: pki/roles/jobs, data: {allowed_domains: jobs.test, allow_subdomains: true, generate_lease: true}}
+      - {path: sys/auth/cert, data: {type: cert}}
+      - path: auth/cert/certs/web
+        data:
+          allowed_common_names: ["*.shop.test"]
+          token_policies: [web]
+          certificate: |
+            -----BEGIN CERTIFICATE-----
+            MIIBfDCCASGgAwIBAgIUdm5Dm0pYkfskJo32A0KYmc2AanEwCgYIKoZIzj0EAwIw
+            EjEQMA4GA1UEAwwHQ2xpZW50czAgFw0yNjEyMzExODU2MjFaGA8yMTI2MTIwNzE4
+            NTYyMVowEjEQMA4GA1UEAwwHQ2xpZW50czBZMBMGByqGSM49AgEGCCqGSM49AwEH
+            A0IABKZc5ggivYO8OTGxSw7bfgXHEQxGS78OxXeN2xo2w/lz6/mHRUdTAInDopaP
+            68akisJmrvaZbRJHZHOqhCalWUqjUzBRMB0GA1UdDgQWBBQw+U9QugbTGoWHIkHh
+            1lE1CVyFKzAfBgNVHSMEGDAWgBQw+U9QugbTGoWHIkHh1lE1CVyFKzAPBgNVHRMB
+            Af8EBTADAQH/MAoGCCqGSM49BAMCA0kAMEYCIQDPdvc7VEaNBMNQ/5kazdnBxIWX
+            tqluC+LK6nzTzgTd/gIhANN24ki4OvRQzDW6O0zXWYoEbJkO5gPJb+fCwPxxD7OS
+            -----END CERTIFICATE-----
+      - {path: auth/token/roles/jobs, data: {token_type: batch, orphan: true, renewable: false}}
+      - {path: auth/approle/role/jobs, data: {token_policies: [web], token_ttl: 5m, token_type: batch}}
+      - {path: sys/auth/jobs, data: {type: userpass, config: {token_type: default-batch}}}
+    holdfast_override: [closed_ports]
     holdfast_firewall: false
+    holdfast_zone: east
+    holdfast_active_zone: east
