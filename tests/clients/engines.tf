@@ -29,6 +29,11 @@ resource "vault_pki_secret_backend_root_sign_intermediate" "servers" {
   common_name = "Example Servers"
   ttl         = "43800h"
   revoke      = true
+
+  # The provider silently leaves these out for a server that reports an older version.
+  excluded_dns_domains = ["secret.example.com"]
+  permitted_ip_ranges  = ["10.0.0.0/8"]
+  key_usage            = ["DigitalSignature"]
 }
 
 resource "vault_pki_secret_backend_intermediate_set_signed" "servers" {
@@ -60,6 +65,8 @@ resource "vault_pki_secret_backend_role" "web" {
   allowed_domains  = ["example.com"]
   allow_subdomains = true
   max_ttl          = 2592000
+
+  serial_number_source = "json"
 }
 
 resource "vault_pki_secret_backend_cert" "www" {

@@ -7,6 +7,7 @@ TOFU_BIN names the program in a conda environment that also has the provider. `m
 from __future__ import annotations
 
 import asyncio
+import ipaddress
 import json
 import os
 import pathlib
@@ -17,6 +18,7 @@ import threading
 import typing as t
 
 import pytest
+from cryptography import x509
 from tests.client.ways import Cluster
 from tests.providers import FakeProvider
 
@@ -92,8 +94,15 @@ def apply(tofu: Tofu, *options: str) -> dict[str, list[str]]:
 def test_apply_move_upgrade_recreate_and_destroy(three: Cluster, provider: FakeProvider, tofu: Tofu) -> None:
     server = three.leader()
     before = [set(server.get(path).data) for path in ("sys/mounts", "sys/auth")]
-    documented = set(re.findall(r"`(vault_\w+)`", PAGE.read_text())) - {"vault_version_override"}
+    documented = set(re.findall(r"`(vault_\w+)`", PAGE.read_text()))
     assert {address.partition(".")[0] for address in apply(tofu)} == documented
+
+    intermediate = x509.load_pem_x509_certificate(server.get("pki/issuer/servers").data["certificate"].encode())
+    constraints = intermediate.extensions.get_extension_for_class(x509.NameConstraints).value
+    assert constraints.excluded_subtrees == [x509.DNSName("secret.example.com")]
+    assert constraints.permitted_subtrees == [x509.IPAddress(ipaddress.ip_network("10.0.0.0/8"))]
+    assert intermediate.extensions.get_extension_for_class(x509.KeyUsage).value.digital_signature
+    assert server.get("pki/roles/web").data["serial_number_source"] == "json"
 
     login = {"role": "deploy", "jwt": provider.token(ref="release-1", groups=["web-team"])}
     assert server.post("auth/ci/login", login).json["auth"]["identity_policies"] == ["all", "person", "web"]

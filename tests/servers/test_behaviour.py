@@ -14,6 +14,7 @@ from framework.products import LIVE
 from framework.single_server import HOLDFAST, Api, SingleServer
 from test_migration_proof import product
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_of
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import rows
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour.model import Difference, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents import affected, version_changes
@@ -72,7 +73,7 @@ PROOFS = {
 
 def results_of(program: str, home: pathlib.Path) -> tuple[Server, dict[str, object]]:
     with SingleServer(program, home) as server:
-        version = server.call("sys/health", "GET")["version"]
+        version = version_of(server.call("sys/health", "GET"))
         return Server(product(program), version), experiments.run(server)
 
 

@@ -13,6 +13,7 @@ from typing import Any
 import pysequoia
 import pytest
 
+from holdfast import __version__
 from tests.integration.harness import environment
 
 from .conftest import Cli
@@ -252,6 +253,16 @@ def test_arguments_that_are_not_valid_text(cli: Any) -> None:
     value = cli("write", "secret/a", b"a=\xff")
     assert value.stderr == "Error: a is not UTF-8: encode it first, with base64 for instance\n"
     assert "GET sys/€ failed with status" in cli("read", "sys/€", PYTHONIOENCODING="latin-1").stderr
+
+
+def test_clients_see_an_api_level_and_the_command_shows_the_servers_own_version(cli: Any) -> None:
+    assert cli("read", "-field=version", "sys/seal-status").stdout == f"1.19.2+holdfast.{__version__}"
+    initialised = cli("operator", "init", "-key-shares=1", "-key-threshold=1", "-format=json")
+    (key,) = json.loads(initialised.stdout)["unseal_keys_b64"]
+    assert ["Version", __version__] in [line.split() for line in cli("status").stdout.splitlines()]
+    assert json.loads(cli("status", "-format=json").stdout)["version"] == __version__
+    assert json.loads(cli("operator", "unseal", "-format=json", key).stdout)["version"] == __version__
+    assert cli("read", "-field=version", "sys/health").stdout == f"1.19.2+holdfast.{__version__}"
 
 
 def test_responses_without_an_envelope_are_printed(cli: Any) -> None:

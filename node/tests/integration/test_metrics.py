@@ -17,6 +17,7 @@ import pytest
 import urllib3
 from prometheus_client.parser import text_string_to_metric_families
 
+from holdfast import __version__
 from tests.cert_logins import CRL
 from tests.certificates import issue
 from tests.integration.harness import Server, ServerGroup
@@ -221,7 +222,7 @@ def test_listeners_and_a_sealed_server(alone: Alone, tmp_path: Path) -> None:
             'vault_core_unsealed{cluster=""}': 0,
             'vault_core_active{cluster=""}': 0,
             "holdfast_initialized": initialized,
-            f'holdfast_build_info{{version="{server.get("sys/health").json["version"]}"}}': 1,
+            f'holdfast_build_info{{version="{__version__}"}}': 1,
         }
         found = get(anybody, "sys/metrics").json()
         assert (len(found["Gauges"]), found["Counters"], found["Samples"]) == (4, [], [])

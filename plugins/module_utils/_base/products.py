@@ -98,13 +98,21 @@ def version_numbers(version: str) -> tuple[int, ...]:
     return tuple(int(number) for number in re.findall(r"\d+", version)[:3])
 
 
+def version_of(status: t.Mapping[str, t.Any]) -> str:
+    """Return a server's own version, given its seal status or its health.
+
+    holdfast puts an API level before it, as in `1.19.2+holdfast.0.10.0`. Up to 0.9.0, it did not.
+    """
+    return str(status.get("version") or "").rpartition("+holdfast.")[2]
+
+
 def kind_of(seal: t.Mapping[str, t.Any]) -> Product | None:
     """Identify a server by its seal status. Return None if the response is not that of a secret store."""
     if "sealed" not in seal:
         return None
     if "commit_date" in seal:  # holdfast, and OpenBao since 2.6
         return HOLDFAST if "removed_from_cluster" in seal else OPENBAO
-    version = str(seal.get("version") or "")
+    version = version_of(seal)
     if "removed_from_cluster" in seal or "+ent" in version or not (2, 0) <= version_numbers(version) < (2, 6):
         return VAULT
     # Vault 2 reports removed_from_cluster only with Raft. With other storage it looks like OpenBao 2.0 to 2.3, whose
@@ -116,7 +124,7 @@ def kind_of(seal: t.Mapping[str, t.Any]) -> Product | None:
 
 def rekey_path(seal: t.Mapping[str, t.Any]) -> str:
     """Return the path below which a server replaces its unseal keys or recovery keys, given its seal status."""
-    before_2_4 = "commit_date" not in seal and version_numbers(str(seal.get("version") or "")) < (2, 4)
+    before_2_4 = "commit_date" not in seal and version_numbers(version_of(seal)) < (2, 4)
     product = kind_of(seal)
     if before_2_4 or product is None:
         product = VAULT

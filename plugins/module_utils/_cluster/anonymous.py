@@ -11,7 +11,7 @@ import typing as t
 
 from .._base.connections import REFUSED
 from .._base.errors import ApiError, NoConnection, ProxyError, RaftError
-from .._base.products import HOLDFAST, kind_of
+from .._base.products import HOLDFAST, kind_of, version_of
 from .._http.client import Client, Settings
 from .models import Node
 from .session import read_nodes
@@ -75,7 +75,7 @@ def find_other_programs(
         except RaftError:
             return ""
         kind = kind_of(seal)
-        return f"{kind.name} {seal['version']}" if kind else NO_STORE
+        return f"{kind.name} {version_of(seal)}" if kind else NO_STORE
 
     silent_urls = {url for url, node in nodes.items() if node.silent}
     unknown_urls = [url for url in urls if url not in programs and url not in silent_urls]

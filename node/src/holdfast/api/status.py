@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import urlsplit
 
+from holdfast import api_level
 from holdfast.core.core import HoldfastCore
 from holdfast.core.errors import sealed
 from holdfast.seals.registry import SHAMIR
@@ -43,7 +44,7 @@ def seal_status(core: HoldfastCore) -> dict[str, Any]:
         "nonce": unsealer.shares.nonce,
         "recovery_seal": kind != SHAMIR,
         **({"recovery_seal_type": SHAMIR} if kind != SHAMIR else {}),
-        "version": core.version,
+        "version": api_level.for_clients(core.version),
         "commit_date": "",
         "build_date": "",
         "migration": unsealer.changing,
@@ -79,7 +80,7 @@ def health_status(core: HoldfastCore) -> dict[str, Any]:
         "replication_performance_mode": "primary" if unsealed else "unknown",
         "replication_dr_mode": "disabled" if unsealed else "unknown",
         "server_time_utc": int(time.time()),
-        "version": core.version,
+        "version": api_level.for_clients(core.version),
         "enterprise": False,
         "removed_from_cluster": core.removed(),
         **_UNMEASURED,

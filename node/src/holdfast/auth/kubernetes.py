@@ -44,6 +44,11 @@ CONFIG = Schema(
     Field(Parameter("issuer", help="The iss claim that tokens must have, unless disable_iss_validation is set.")),
     Field(Parameter("disable_iss_validation", "bool", "True by default."), default=True),
     Field(Parameter("disable_local_ca_jwt", "bool", "Demands kubernetes_ca_cert. The files of a pod are never used.")),
+    Field(
+        Parameter("use_annotations_as_alias_metadata", "bool", "Not supported."),
+        unsupported="put the values into the custom_metadata of the entity's alias",
+        secret=True,
+    ),
 )
 ROLE = Schema(
     Field(Parameter(_NAMES, "[]string", "The service accounts that may log in, as patterns with *.")),

@@ -19,7 +19,7 @@ from holdfast.cli.raft import raft
 from holdfast.cli.root_token import generate_root
 from holdfast.cli.shares import public_key as _public_key
 from holdfast.cli.shares import show_keys as _show_keys
-from holdfast.cli.status import print_status
+from holdfast.cli.status import print_status, with_own_version
 
 
 @click.group(cls=Group, short_help="Initialise, unseal and run a cluster.")
@@ -175,7 +175,7 @@ def unseal(client: Client, key: str | None, reset: bool, migrate: bool, form: st
         body = {"key": key or click.prompt("Unseal Key (will be hidden)", hide_input=True, err=True)}
     seal = client.put("sys/unseal", {**body, **({"migrate": True} if migrate else {})})
     if form:
-        show(seal, form)
+        show(with_own_version(seal), form)
     else:
         print_status(client, seal, "")
 

@@ -7,12 +7,18 @@ from typing import Any
 
 import click
 
+from holdfast import api_level
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.flags import Command
 from holdfast.cli.options import client_command, format_option
 from holdfast.cli.output import key_value, show
 
 SEALED_EXIT = 2
+
+
+def with_own_version(seal: dict[str, Any]) -> dict[str, Any]:
+    """Return a seal status with the server's own version in place of the API level."""
+    return {**seal, "version": api_level.own_version(seal.get("version") or "")}
 
 
 def seal_rows(seal: dict[str, Any]) -> list[tuple[str, Any]]:
@@ -71,6 +77,7 @@ def read_leader(client: Client) -> dict[str, Any]:
 
 def print_status(client: Client, seal: dict[str, Any], form: str) -> None:
     """Print the seal status and the leader together, as a table or as one object."""
+    seal = with_own_version(seal)
     leader = read_leader(client)
     if form:
         show({**seal, **leader}, form)

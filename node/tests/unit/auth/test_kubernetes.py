@@ -101,6 +101,7 @@ async def test_unusable_settings_and_roles_are_refused(setup: Setup) -> None:
         (CONFIG, {}),
         (CONFIG, setup.config | {"kubernetes_ca_cert": "", "disable_local_ca_jwt": True}),
         (CONFIG, setup.config | {"pem_keys": ["text"]}),
+        (CONFIG, setup.config | {"use_annotations_as_alias_metadata": True}),
         (CONFIG, setup.config | {"token_reviewer_jwt": "two\nlines"}),
         (ROLE, {"bound_service_account_namespace_selector": '{"matchLabels": {"a": "b"}}'}),
         (ROLE, {"bound_service_account_names": []}),

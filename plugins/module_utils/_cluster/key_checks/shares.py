@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.errors import Forbidden, NotPossible, RaftError
-from ..._base.products import HOLDFAST, has_auto_unseal, kind_of, rekey_path, version_numbers
+from ..._base.products import HOLDFAST, has_auto_unseal, kind_of, rekey_path, version_numbers, version_of
 from ..._http.client import Client
 from ..seal.key_parser import share_bytes
 from ..seal.rekey import Rekey
@@ -105,7 +105,7 @@ def prove_keys(
 def _read_state(leader: Client, seal: t.Mapping[str, t.Any], routine: bool) -> SnapshotContents:
     if (seal.get("storage_type") or "raft") != "raft":
         raise NotPossible("the storage has no snapshots")
-    if routine and kind_of(seal) == HOLDFAST and version_numbers(seal["version"]) < FIRST_WITH_PARTIAL_SNAPSHOTS:
+    if routine and kind_of(seal) == HOLDFAST and version_numbers(version_of(seal)) < FIRST_WITH_PARTIAL_SNAPSHOTS:
         raise NotPossible("that needs holdfast 0.3 or later")
     return read_start(leader)
 

@@ -47,7 +47,7 @@ def restored(order: Order, findings: dict[str, t.Any]) -> t.Iterator[Server]:
     server = Server(order, SNAPSHOT)
     try:
         server.restore()
-        findings.update(restore_seconds=time.monotonic() - began, version=server.status["version"])
+        findings.update(restore_seconds=time.monotonic() - began, version=server.version)
         yield server
     except RaftError:
         log_text = pathlib.Path(LOG).read_text(encoding="utf-8", errors="replace")
@@ -82,7 +82,7 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
                 f"the snapshot is good, but the upgrade to {order.package} failed on it: {exc}. Do not upgrade"
             ) from None
         upgraded.check_serving()  # A mount that the upgrade repairs must not stop that upgrade.
-        findings["upgrade"] = {"version": server.status["version"], "added": upgraded.missing_in(contents)}
+        findings["upgrade"] = {"version": server.version, "added": upgraded.missing_in(contents)}
         findings["repaired"] = sorted(contents.broken)
         is_certain = findings.pop("has_certain_obstacle", False)
         is_accepted = order.accepts_differences or (order.accepts_possible and not is_certain)
@@ -113,7 +113,7 @@ def _rehearse(order: Order, server: Server, before: Contents, findings: dict[str
     """
     program, version = _install(order)
     if version:  # Only the old version can read a policy that the new one rejects.
-        with contextlib.closing(Copy(server.api, order.product, server.status["version"])) as copy:
+        with contextlib.closing(Copy(server.api, order.product, server.version)) as copy:
             obstacles, findings["differences"] = version_changes.examine(copy, version)
         findings["obstacles"] = [obstacle.text for obstacle in obstacles]
         findings["has_certain_obstacle"] = any(obstacle.is_certain for obstacle in obstacles)

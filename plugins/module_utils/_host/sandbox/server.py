@@ -19,7 +19,7 @@ import typing as t
 
 from ..._base import server_texts
 from ..._base.errors import ApiError, Forbidden, RaftError, Refused, Sealed, Unreachable
-from ..._base.products import HOLDFAST, VAULT
+from ..._base.products import HOLDFAST, VAULT, version_of
 from ..._base.waiter import Waiter
 from ..._http.host_client import Api, Body
 from ..configuration.plugins import PluginSetup
@@ -83,6 +83,10 @@ class Server:
     @property
     def status(self) -> Body:
         return self.api.request("GET", "sys/seal-status")
+
+    @property
+    def version(self) -> str:
+        return version_of(self.status)
 
     def restore(self) -> None:
         """Initialize the server, replace its data with the snapshot's, and open that with the order's keys."""

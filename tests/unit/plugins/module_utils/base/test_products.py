@@ -6,9 +6,11 @@ from __future__ import annotations
 import typing as t
 
 import pytest
+from holdfast import api_level
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of, rekey_path
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import parse_node
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.installation import check_oldest
 
 NEW, OLD = "sys/rotate/root", "sys/rekey"
@@ -18,6 +20,7 @@ NEW, OLD = "sys/rotate/root", "sys/rekey"
     ("version", "more", "product", "path"),
     [
         ("0.2.0", {"commit_date": "", "build_date": "", "removed_from_cluster": False}, "holdfast", NEW),
+        ("1.19.2+holdfast.0.10.0", {"commit_date": "", "removed_from_cluster": False}, "holdfast", NEW),
         ("2.6.2", {"commit_date": ""}, "OpenBao", NEW),
         ("2.0.0-HEAD", {"commit_date": ""}, "OpenBao", NEW),
         ("2.5.5", {"build_date": "2026-06-01T00:00:00Z"}, "OpenBao", NEW),
@@ -35,6 +38,20 @@ def test_the_product_is_detected_from_the_seal_status(
 ) -> None:
     status = {"type": "shamir", "sealed": False, "version": version, "storage_type": "raft", **more}
     assert (getattr(kind_of(status), "name", ""), rekey_path(status)) == (product, path)
+
+
+@pytest.mark.parametrize(
+    ("reported", "own"),
+    [
+        (api_level.for_clients("0.10.0"), "0.10.0"),
+        (api_level.for_clients("1.0.0-rc1"), "1.0.0-rc1"),
+        ("0.9.0", "0.9.0"),
+        ("1.19.2+ent", "1.19.2+ent"),
+    ],
+)
+def test_the_collection_and_the_command_read_a_servers_own_version(reported: str, own: str) -> None:
+    assert parse_node("https://n1:8200", {"sealed": False, "version": reported}, {}, {}).version == own
+    assert api_level.own_version(reported) == own
 
 
 @pytest.mark.parametrize(("server", "needed"), [("OpenBao 2.3.2", "2.4"), ("Vault 1.9.10", "1.10")])
