@@ -1,3 +1,4 @@
+---
 breaking_changes:
   - node - ``version`` in ``sys/health``, ``sys/seal-status`` and ``sys/unseal`` is now Vault's API level followed by
     holdfast's version, as in ``1.19.2+holdfast.0.10.0``, so Terraform's defaults move an auth method and keep a CA's
