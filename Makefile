@@ -297,6 +297,7 @@ test-released: venv ## Check compatibility with the interfaces, requests, invent
 	$(BIN)/python "$(RELEASED)/check_surface.py" .
 	$(BIN)/python tests/released/check_requests.py .
 	$(BIN)/python tests/released/check_inventories.py .
+	$(BIN)/python tests/released/check_files.py .
 	@command -v initdb >/dev/null || compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || \
 	  { echo "released-data: skipped, PostgreSQL is not installed"; exit 0; }; \
 	$(BIN)/python "$(RELEASED)/check_data.py" $(BIN)/holdfast

@@ -16,6 +16,7 @@ from typing import Any
 
 import pytest
 
+import check_files
 import check_inventories
 import check_requests
 from check_surface import compare
@@ -399,3 +400,64 @@ def test_an_inventory_that_is_refused(tmp_path: Path) -> None:
     faults = check_inventories.check(Path(PROGRAM).absolute().parents[2], tmp_path)
     assert [fault.partition(":")[0] for fault in faults] == ["configure fails", "build fails"]
     assert all("max_versions" in fault for fault in faults)
+
+
+def faults_of_files(name: str, pattern: str, old: str, new: str) -> list[str]:
+    """Return the faults of a set of files, after replacing `old` by `new` in the file that matches `pattern`."""
+
+    def change(folder: Path) -> None:
+        (path,) = folder.glob(pattern)
+        assert old in path.read_text()
+        path.write_text(path.read_text().replace(old, new))
+
+    archive = HERE / "0.9.0" / "files" / f"{name}.tar.xz"
+    faults = check_files.check(Path(PROGRAM).absolute().parents[2], archive, change)
+    return [fault.removeprefix(f"0.9.0 {name}: ") for fault in faults]
+
+
+@pytest.mark.parametrize(
+    ("pattern", "old", "new", "fault"),
+    [
+        ("host/**/before-adoption/0", "RestartSec=5", "RestartSec=6", "/etc/systemd/system/bao.service is not as"),
+        ("host/**/before-adoption/origin", "/etc/systemd/system/bao.service", "", "the host's stage is managed"),
+        ("host/**/override.conf", "# The playbook", "# A playbook", "the adoption cannot be undone: its drop-in"),
+        ("controller/production.yml", "holdfast_pki:", "holdfast_pkii:", "holdfast_pkii"),
+    ],
+)
+def test_an_adoption_that_is_not_whole(pattern: str, old: str, new: str, fault: str) -> None:
+    assert fault in "\n".join(faults_of_files("adopted", pattern, old, new))
+
+
+@pytest.mark.parametrize(
+    ("name", "pattern", "old", "fault"),
+    [
+        ("installed", "*/opt/openbao-*/.record", "sha256", "the role takes the installation for damaged"),
+        ("installed", "*/etc/*/openbao.hcl", "disable_standby_reads = true", "the role changes disable_standby_reads"),
+        (
+            "installed-without-record",
+            "*/opt/openbao-*/libexec/supervise.py",
+            "main()",
+            "the role takes the installation for damaged",
+        ),
+    ],
+)
+def test_an_installation_that_is_not_whole(name: str, pattern: str, old: str, fault: str) -> None:
+    assert faults_of_files(name, pattern, old, "") == [fault]
+
+
+def test_a_job_that_forgets_its_history() -> None:
+    assert faults_of_files("snapshot-job", "var/lib/holdfast-snapshot/*/lineage-*", "h6", "h5") == [
+        "without the cluster's record: the job leaves its history"
+    ]
+
+
+def test_a_restore_whose_record_is_not_read() -> None:
+    assert faults_of_files("unfinished-restore", "*/snapshots/.unfinished-*", "backup_name", "other") == [
+        "build does not warn of the unfinished restore",
+        "the repeated restore does not name the first backup",
+    ]
+
+
+def test_a_migration_whose_proof_differs() -> None:
+    (fault,) = faults_of_files("unfinished-migration", "*/migration/inventory", "app/password", "app/other")
+    assert fault.startswith("migrate fails")
