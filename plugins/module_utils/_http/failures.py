@@ -17,6 +17,7 @@ import typing as t
 from .._base.connections import PortState, ProxyFailure, describe_failure, is_timeout, port_state_of
 from .._base.errors import NoConnection, OutcomeUnknown, Stalled, Unreachable, Untrusted
 from .._base.symptoms import Rejection, note_connection
+from .incomplete import INCOMPLETE, is_malformed
 
 MAX_WRAPPERS = 8
 # A proxy from the environment reports a closed port. PySocks and http.client have its status only in their messages.
@@ -73,7 +74,11 @@ def transport_errors(url: str, origins: t.Mapping[str, str] | None = None, has_c
         raise _no_connection(url, "silent", "timed out", origins) from None
     except requests.exceptions.ReadTimeout:
         raise _stalled(url, origins) from None
-    except (requests.exceptions.ConnectionError, requests.exceptions.ChunkedEncodingError) as exc:
+    except (requests.exceptions.ChunkedEncodingError, requests.exceptions.ContentDecodingError):
+        raise incomplete_response(url) from None  # requests raises the first for any body that breaks off.
+    except requests.exceptions.ConnectionError as exc:
+        if any(map(is_malformed, _causes(exc))):
+            raise incomplete_response(url) from None
         raise _connection_error(url, exc, origins) from exc
     except requests.exceptions.InvalidHeader:  # its message contains the header, which may be the token
         raise Unreachable(
@@ -83,6 +88,12 @@ def transport_errors(url: str, origins: t.Mapping[str, str] | None = None, has_c
         # requests does not wrap every HTTPError, for example the one for an invalid host name.
         raise Unreachable(f"cannot send a request to {url}: {_reason(exc)}", url=url) from exc
     note_connection(url, "open")
+
+
+def incomplete_response(url: str) -> OutcomeUnknown:
+    """Return the error for a response that was cut off or garbled."""
+    advice = "Check the server's log, and any proxy or load balancer on the way"
+    return OutcomeUnknown(f"the request to {url} failed: {INCOMPLETE}. {advice}", url=url)
 
 
 def _no_connection(url: str, port_state: PortState, reason: str, origins: t.Mapping[str, str]) -> NoConnection:

@@ -20,6 +20,7 @@ from .._base.connections import open_connection
 from .._base.errors import Unreachable, api_error
 from .._base.reading import json_or_none
 from .bulk.connection import HttpConnection, Response
+from .incomplete import INCOMPLETE, is_cut, is_malformed, shows_its_end
 from .tls import verifying_context
 
 CHUNK = 1 << 18
@@ -50,7 +51,10 @@ class Api:
         pieces: list[bytes] = []
         payload = None if body is None else json.dumps(body)
         self._exchange(method, path, payload, pieces.append, follows=True)
-        return _decoded(b"".join(pieces))
+        content = b"".join(pieces)
+        if content and json_or_none(content) is None:
+            raise Unreachable(f"the request to {self.url}/v1/{path} failed: the response is incomplete or is not JSON")
+        return _decoded(content)
 
     def download(self, path: str, write: t.Callable[[bytes], t.Any]) -> None:
         """Pass the body of `GET path` to `write` piece by piece. The caller must check that it is complete."""
@@ -83,12 +87,14 @@ class Api:
                 leader_api = dataclasses.replace(self, url=f"{leader.scheme}://{leader.netloc}")
                 leader_api._exchange(method, path, body, write, follows=False)
             elif response.status in (200, 204):
+                lacks_body = response.status != http.HTTPStatus.NO_CONTENT
                 while piece := _attempt(request_url, lambda: response.read(CHUNK)):
+                    lacks_body = False
                     write(piece)
-                if response.length:
-                    raise Unreachable(f"the response of {request_url} ended early")
+                if response.length or (lacks_body and not shows_its_end(response.headers)):
+                    raise Unreachable(f"the request to {request_url} failed: {INCOMPLETE}")
             else:
-                messages = _decoded(_attempt(request_url, response.read)).get("errors") or ()
+                messages = _decoded(_attempt(request_url, lambda: _read(response))).get("errors") or ()
                 raise api_error(request_url, response.status, messages)
 
     def _connect(self) -> http.client.HTTPConnection:
@@ -119,8 +125,26 @@ def send(
     """
     with contextlib.closing(_connect(url, timeout, tls_context, server_name)) as connection:
         connection.request(method, path, body, headers)
-        response = connection.getresponse()
-        return Response(response.status, response.read())
+        with _quoting_no_response():
+            response = connection.getresponse()
+            return Response(response.status, _read(response))
+
+
+def _read(response: http.client.HTTPResponse) -> bytes:
+    content = response.read()
+    if not shows_its_end(response.headers) and is_cut(response.status, content):
+        raise OSError(INCOMPLETE)
+    return content
+
+
+@contextlib.contextmanager
+def _quoting_no_response() -> t.Iterator[None]:
+    try:
+        yield
+    except http.client.HTTPException as exc:
+        if is_malformed(exc):
+            raise OSError(INCOMPLETE) from None
+        raise
 
 
 def _connect(
@@ -146,7 +170,8 @@ def _connect(
 def _attempt(request_url: str, step: t.Callable[[], T]) -> T:
     """Run one step of the request to `request_url`. Raise Unreachable if the connection fails."""
     try:
-        return step()
+        with _quoting_no_response():
+            return step()
     except CONNECTION_ERRORS as exc:
         reason = getattr(exc, "strerror", None) or exc
         raise Unreachable(f"the request to {request_url} failed: {reason}") from exc

@@ -85,6 +85,6 @@ class DirectSession:
         response = requests.Response()
         response.url = url
         response.status_code = status
-        response.headers.update(response_headers)
+        response.headers.update({"Content-Length": str(len(body)), **response_headers})
         response.raw = io.BytesIO(body)
         return response

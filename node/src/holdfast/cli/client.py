@@ -19,6 +19,7 @@ from holdfast import durations
 from holdfast.cli import curl, local_server, text_files
 from holdfast.cli.proxy import proxy_for
 from holdfast.logical import numbers
+from holdfast.remote.incomplete import INCOMPLETE, ends_in_headers, is_malformed
 
 _DEFAULT_ADDRESS = "https://127.0.0.1:8200"
 _REDIRECTS = (301, 302, 307, 308)
@@ -202,7 +203,7 @@ class Client:
         """
         response = self._request("GET", path, None, stream=True)
         if response.status != 200:
-            raise self._failure("GET", path, response.status, response.read(1 << 20))
+            raise self._failure("GET", path, response.status, b"".join(self._pieces(response)))
         length = response.headers.get("content-length")
         return self._pieces(response), int(length) if length else None
 
@@ -275,6 +276,8 @@ class Client:
             except (urllib3.exceptions.HTTPError, OSError) as error:
                 way = f" through the proxy {_origin(proxy)}" if proxy else ""
                 raise ClientError(f"cannot reach {_origin(url)}{way}: {_reason(error)}") from None
+            if not stream and ends_in_headers(response, response.data):
+                raise ClientError(f"cannot reach {_origin(url)}: {INCOMPLETE}")
             if (
                 self.settings.disable_redirects
                 or response.status not in _REDIRECTS
@@ -358,11 +361,15 @@ class Client:
         return headers
 
     def _pieces(self, response: urllib3.BaseHTTPResponse) -> Iterator[bytes]:
+        broken = f"the snapshot is incomplete, because the connection to {_origin(self.settings.address)} broke"
+        piece = b""
         try:
-            yield from response.stream(_CHUNK_BYTES)
+            for piece in response.stream(_CHUNK_BYTES):
+                yield piece
         except (urllib3.exceptions.HTTPError, OSError):
-            where = _origin(self.settings.address)
-            raise ClientError(f"the connection to {where} broke in the middle of the snapshot") from None
+            raise ClientError(broken) from None
+        if ends_in_headers(response, piece):
+            raise ClientError(broken)
 
 
 def _where_token_is() -> str:
@@ -447,6 +454,8 @@ def _origin(url: str) -> str:
 
 def _reason(error: BaseException) -> str:
     """Describe the innermost cause of a connection error."""
+    if is_malformed(error):
+        return INCOMPLETE
     while True:
         inner = getattr(error, "reason", None) or error.__cause__ or error.__context__
         if not isinstance(inner, BaseException) or inner is error:

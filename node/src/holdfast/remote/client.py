@@ -24,6 +24,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urljoin, urlsplit
 
+from holdfast.remote.incomplete import INCOMPLETE, ends_in_headers, is_malformed
+
 _REDIRECTS = (301, 302, 307, 308)
 _MAX_REDIRECTS = 3
 _MAX_RESPONSE_BYTES = 256 * 1024  # bytes; JSON decoding holds the GIL even in a thread
@@ -385,6 +387,8 @@ class RemoteClient:
                 response = pool.request(method, url, body=body, headers=headers, redirect=False, preload_content=False)
                 text = response.read(limit)
                 response.release_conn()
+                if ends_in_headers(response, text):
+                    raise RemoteError(INCOMPLETE, transient=True)
                 return response.status, response.headers, text
         except urllib3.exceptions.HTTPError as error:
             raise RemoteError(_reason(error), transient=not _reason(error).startswith(_NOT_ACCEPTED)) from None
@@ -399,6 +403,8 @@ def _lower_scheme(address: str) -> str:
 
 def _reason(error: Exception) -> str:
     """Return a message for the innermost cause of a urllib3 error, which is the most specific."""
+    if is_malformed(error):
+        return INCOMPLETE
     cause: BaseException = error
     seen = 0
     while seen < 8:

@@ -14,6 +14,8 @@ import re
 import socket
 import typing as t
 
+from ..incomplete import INCOMPLETE, is_cut
+
 MAX_LINE_BYTES = 1 << 16
 NO_CONTENT = 204
 _STATUS_LINE = re.compile(rb"HTTP/1\.([01]) ([2-5]\d\d)")
@@ -81,7 +83,7 @@ class HttpConnection(Connection):
         try:
             response, stays_open = _read_response(self._open[1])
         except ValueError:
-            raise OSError("the response is incomplete or is not HTTP") from None
+            raise OSError(INCOMPLETE) from None
         finally:
             if not stays_open:
                 self.close()
@@ -110,6 +112,8 @@ def _read_response(incoming: t.BinaryIO) -> tuple[Response, bool]:
     else:
         content = incoming.read()
         stays_open = False
+        if is_cut(status, content):
+            raise ValueError
     return Response(status, content, headers.get(b"retry-after", b"").strip().decode()), stays_open
 
 

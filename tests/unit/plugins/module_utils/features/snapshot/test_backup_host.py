@@ -162,7 +162,7 @@ def test_a_redirect_is_followed_once_and_never_to_plain_http(server, scheme, dow
 
 def test_a_download_that_ends_early_fails(server):
     server.answers["a"] = (200, "half", {"Content-Length": 8})
-    with pytest.raises(Unreachable, match="ended early"):
+    with pytest.raises(Unreachable, match="is incomplete"):
         server.api.download("a", len)
 
 
