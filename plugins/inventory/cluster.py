@@ -126,6 +126,7 @@ from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 
 from ..module_utils._base.address import own_api_addresses, shared_addresses
+from ..module_utils._base.ansible_yaml import is_template
 from ..module_utils._base.errors import Forbidden, RaftError, Unreachable
 from ..module_utils._cluster.models import NON_VOTER, ClusterView, role_of
 from ..module_utils._cluster.seal.key_parser import describe_missing, token_in, word
@@ -308,6 +309,12 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                 "holdfast_sealed": sealed,
                 "holdfast_version": node.version if node and node.reachable else "",
             }
+            # Before 2.19, ansible-core evaluates the names and variables of an inventory plugin's hosts.
+            if any(is_template(str(value)) for value in host.values()):
+                raise RaftError(
+                    f"the node ID, an address or the version of the member {server.node_id!r} looks like a template, "
+                    "which Ansible could evaluate. Correct that server's configuration, or remove the member"
+                )
             if settings.tls_server_name:
                 host["holdfast_tls_server_name"] = settings.tls_server_name
             hosts.append(host)

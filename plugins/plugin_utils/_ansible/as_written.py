@@ -19,11 +19,9 @@ import typing as t
 from ansible import template
 from ansible.parsing import vault
 
-from ...module_utils._base import secret_files
+from ...module_utils._base import ansible_yaml, secret_files
 from ...module_utils._base.errors import KeyStoreError
 from . import vault_files
-
-TEMPLATE_SYNTAX = re.compile(r"\{[{%#]|\A#jinja2:")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -59,7 +57,7 @@ def _as_written(value: t.Any) -> t.Any:
         return {_plain(key): _as_written(inner) for key, inner in value.items()}
     if isinstance(value, (list, tuple)):
         return [_as_written(element) for element in value]
-    if isinstance(value, str) and TEMPLATE_SYNTAX.search(value) and _is_trusted(value):
+    if isinstance(value, str) and ansible_yaml.is_template(value) and _is_trusted(value):
         return Template(_plain(value))
     return _plain(value)
 

@@ -12,11 +12,12 @@ import typing as t
 import yaml
 
 from ....module_utils._base import address as server_address
+from ....module_utils._base import ansible_yaml
 from ....module_utils._cluster import audit
 from ....module_utils._features.adopt import unit
 from ....module_utils._host.configuration import known_settings
 from ....module_utils._host.configuration.diff import has_secret
-from ..._ansible.as_written import TEMPLATE_SYNTAX, Encrypted, Template
+from ..._ansible.as_written import Encrypted, Template
 from ..._plan.inventory.references import scalars_in
 from ..._plan.inventory.unmanaged import DEFAULT_GROUP, PRODUCT_GROUPS
 from ..._plan.run_inputs import RETIRED
@@ -29,7 +30,6 @@ HEADER = """# Written by holdfast.raft.adopt. From the adoption on, this file de
 # A host's own dictionary replaces that of the group. Among the settings, null switches a default of the collection off,
 # and an empty cluster_name keeps the name that the cluster has generated.
 """
-RETIRED_HEADER = "# The playbook shrink removes and wipes the hosts that you move to {group}_retired.\n"
 SECRETS_HEADER = "# The secrets of an adopted cluster. Back this file up. You may encrypt it with ansible-vault.\n"
 PRIVATE = re.compile(
     r"holdfast_(environment|node_hcl|seal|snapshot_schedule|token)|ansible_\w*(pass|password|passphrase|private_key)"
@@ -50,53 +50,35 @@ ADDRESS_SETTINGS = ("api_addr", "cluster_addr", "listener")
 CLUSTER_WIDE = ("holdfast_audit", "holdfast_release", "holdfast_seal")
 
 
-class _Dumper(yaml.SafeDumper):  # type: ignore[misc,unused-ignore]
-    """A dumper that writes block style with indented lists, and without anchors."""
-
-    def ignore_aliases(self, data: t.Any) -> bool:
-        return True
-
-    def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:
-        super().increase_indent(flow, False)
-
-
 class _ClusterVariables(t.Dict[str, t.Any]):
     """The variables that the members share with the retired hosts."""
 
 
-class _InventoryDumper(_Dumper):
-    """A dumper for a file whose strings Ansible evaluates. Only the cluster's variables get an anchor."""
+def _dump(data: Values, marks_templates: bool) -> str:
+    """Return YAML in block style with indented lists. Only the cluster's variables get an anchor."""
 
-    def ignore_aliases(self, data: t.Any) -> bool:
-        return not isinstance(data, _ClusterVariables)
+    class Dumper(ansible_yaml.dumper_class(marks_templates)):  # type: ignore[misc]
+        def increase_indent(self, flow: bool = False, indentless: bool = False) -> None:
+            super().increase_indent(flow, False)
 
-    def generate_anchor(self, node: yaml.Node) -> str:
-        return ANCHOR
+        def ignore_aliases(self, data: t.Any) -> bool:
+            return not isinstance(data, _ClusterVariables)
 
+        def generate_anchor(self, node: yaml.Node) -> str:
+            return ANCHOR
 
-def _represent_text(dumper: yaml.SafeDumper, text: str) -> yaml.Node:
-    return dumper.represent_scalar("tag:yaml.org,2002:str", text, style="|" if "\n" in text else None)
-
-
-def _represent_data(dumper: yaml.SafeDumper, text: str) -> yaml.Node:
-    if TEMPLATE_SYNTAX.search(text):
-        return dumper.represent_scalar("!unsafe", text)
-    return _represent_text(dumper, text)
+    Dumper.add_representer(_ClusterVariables, yaml.SafeDumper.represent_dict)
+    Dumper.add_representer(Template, _represent_template)
+    Dumper.add_representer(Encrypted, _represent_encrypted)
+    return ansible_yaml.dump(data, Dumper)
 
 
 def _represent_template(dumper: yaml.SafeDumper, template: Template) -> yaml.Node:
-    return _represent_text(dumper, template.text)
+    return dumper.represent_scalar(ansible_yaml.STRING_TAG, template.text)
 
 
 def _represent_encrypted(dumper: yaml.SafeDumper, value: Encrypted) -> yaml.Node:
     return dumper.represent_scalar("!vault", value.ciphertext, style="|")
-
-
-_Dumper.add_representer(str, _represent_text)
-_InventoryDumper.add_representer(str, _represent_data)
-_InventoryDumper.add_representer(_ClusterVariables, yaml.SafeDumper.represent_dict)
-_InventoryDumper.add_representer(Template, _represent_template)
-_InventoryDumper.add_representer(Encrypted, _represent_encrypted)
 
 
 def render(group: str, variables_by_host: t.Mapping[str, Values], secrets_path: str) -> tuple[str, str]:
@@ -118,19 +100,27 @@ def render(group: str, variables_by_host: t.Mapping[str, Values], secrets_path: 
     if secrets:
         common[SECRETS] = Template(f"{{{{ lookup('ansible.builtin.file', {secrets_path}) | from_yaml }}}}")
     inventory = _inventory_text(group, _ClusterVariables(common), hosts)
-    return inventory, SECRETS_HEADER + _dump(secrets, _Dumper) if secrets else ""
+    return inventory, _secrets_text(secrets) if secrets else ""
+
+
+def _secrets_text(secrets: Values) -> str:
+    """Return the file of secrets. Ansible evaluates nothing that a lookup has read, and from_yaml knows no !unsafe."""
+    text = SECRETS_HEADER + _dump(secrets, marks_templates=False)
+    survives_lookup = yaml.safe_load(text.rstrip()) == secrets  # It strips the white space at the end of the file.
+    return text if survives_lookup else f"{text}...\n"
 
 
 def _inventory_text(group: str, variables: _ClusterVariables, hosts: Values) -> str:
     """Return an inventory with the cluster's group, and an empty one for its retired hosts."""
-    header = HEADER + RETIRED_HEADER.format(group=group)
+    notes = [f"The playbook shrink removes and wipes the hosts that you move to {group}_retired."]
     if group not in (DEFAULT_GROUP, *PRODUCT_GROUPS):
-        header += f"# Run the playbooks with -e holdfast_group={group}.\n"
+        notes.append(f"Run the playbooks with -e holdfast_group={group}.")
+    header = HEADER + "".join(f"{ansible_yaml.comment(note)}\n" for note in notes)
     retired: Values = {"vars": variables}
     if group != DEFAULT_GROUP:  # Another cluster's retired hosts must not get these variables.
         retired = {"children": {f"{group}_retired": retired}}
     groups = {group: {"vars": variables, "hosts": hosts}, RETIRED: retired}
-    return header + _dump(groups, _InventoryDumper)
+    return header + _dump(groups, marks_templates=True)
 
 
 def in_earlier_layout(inventory: str) -> str:
@@ -138,10 +128,6 @@ def in_earlier_layout(inventory: str) -> str:
     without_header = re.sub(r"(?m)^#.*\n", "", inventory)
     cluster_group = without_header.rpartition(f"\n{RETIRED}:\n")[0]
     return HEADER + cluster_group.replace(f" &{ANCHOR}", "", 1) + "\n"
-
-
-def _dump(data: Values, dumper: type[_Dumper]) -> str:
-    return str(yaml.dump(data, Dumper=dumper, sort_keys=False, allow_unicode=True, width=1000))
 
 
 def with_address_templates(variables: Values, variable: str, address: str) -> Values:
@@ -190,7 +176,10 @@ def _take_secrets(variables: Values, source: str) -> Values:
         has_expression = any(isinstance(scalar, (Template, Encrypted)) for scalar in scalars_in(value))
         if value and is_private(name, value) and not has_expression:
             secrets[name] = value
-            variables[name] = Template(f"{{{{ {source}.{name} }}}}")
+            # Before 2.19, ansible-core would make a list, a dictionary or a boolean of such a result.
+            looks_like_data = isinstance(value, str) and value.startswith(("[", "{", "True", "False"))
+            conversion = " | string" if looks_like_data else ""
+            variables[name] = Template(f"{{{{ {source}.{name}{conversion} }}}}")
     return secrets
 
 

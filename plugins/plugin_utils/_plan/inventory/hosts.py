@@ -17,6 +17,7 @@ from ansible.errors import AnsibleError, AnsibleFilterError
 from jinja2 import Undefined
 
 from ....module_utils._base.address import Endpoint, endpoint, is_ip, listener, overlap, url
+from ....module_utils._base.ansible_yaml import is_template
 from ....module_utils._host.network.routes import is_loopback
 from .registered import Registered
 from .values import Variables, absolute, flag, names
@@ -222,7 +223,7 @@ def _plain(host: str, values: Variables, name: str) -> str:
     Raise AnsibleFilterError for a template that only a running task could evaluate.
     """
     value = values.get(name)
-    if isinstance(value, Undefined) or "{{" in str(value):
+    if isinstance(value, Undefined) or is_template(str(value)):
         raise AnsibleFilterError(
             f"{name} of the host {host} cannot be read: the playbooks know every server from the inventory alone, "
             "without hostvars and facts. Nothing was changed. Use a plain value, or variables of the host itself, such "

@@ -14,6 +14,7 @@ import typing as t
 
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 
+from ....module_utils._base.ansible_yaml import is_template
 from ....module_utils._host.node import options as node_options
 from ....module_utils._host.pki import store
 
@@ -624,7 +625,7 @@ def _is_typo(name: str, other: str) -> bool:
 
 def _is_plain(value: t.Any) -> bool:
     """Return whether a value is neither a template nor encrypted with Ansible Vault."""
-    return isinstance(value, PLAIN) and "{{" not in str(value)
+    return isinstance(value, PLAIN) and not is_template(str(value))
 
 
 RELEASE_VARIABLES = ("holdfast_release", "holdfast_release_mirror", "holdfast_release_key", "holdfast_release_checksum")

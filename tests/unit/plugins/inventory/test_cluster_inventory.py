@@ -228,3 +228,11 @@ def test_a_certificate_for_another_name(lab: Lab, tmp_path: pathlib.Path) -> Non
     assert "Set tls_server_name to a name in the servers' certificates" in source.listed()[1]
     source.content["tls_server_name"] = "holdfast.test"
     assert plain(source.listed()[0]["_meta"]["hostvars"]["n1"]["holdfast_tls_server_name"]) == "holdfast.test"
+
+
+def test_a_member_whose_name_is_a_template_is_refused(lab: Lab, tmp_path: pathlib.Path) -> None:
+    source = Source(lab, lab.cluster("n1", "{{7}}"), tmp_path)
+    source.content["strict"] = True
+    inventory, messages = source.listed()
+    assert not inventory
+    assert "looks like a template" in messages

@@ -116,7 +116,7 @@ def test_a_repeated_run_keeps_an_inventory_from_before_the_group_of_retired_host
     hosts = {name: old_host(name) for name in ALL}
     export(path, hosts)
     group = yaml.safe_load(path.read_text())["holdfast"]
-    path.write_text(adopted.HEADER + adopted._dump({"holdfast": group}, adopted._Dumper))
+    path.write_text(adopted.HEADER + adopted._dump({"holdfast": group}, marks_templates=False))
     assert not export(path, hosts)["changed"]
 
 
