@@ -58,6 +58,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ..module_utils._base.errors import RaftError
 from ..module_utils._base.text import shortened
 from ..module_utils._cluster import module_base
+from ..module_utils._cluster.lists import Lists
 from ..module_utils._features.upgrade.mounts import MountSurvey
 
 MAX_NAMES = 10
@@ -74,7 +75,7 @@ def read(module: AnsibleModule) -> tuple[list[dict[str, str]], list[str]]:
         return [], [f"{UNCHECKED} the mounts cannot be read: {exc}"]
     if not leader.settings.token:
         return [], [f"{UNCHECKED} there is no token to read the mounts with. Set holdfast_token_file"]
-    survey = MountSurvey(lambda path: leader.get(path).data)
+    survey = MountSurvey(lambda path: leader.get(path).data, Lists(leader).check)
     survey.take()
     notes = []
     if survey.unchecked:

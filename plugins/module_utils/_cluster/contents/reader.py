@@ -11,6 +11,7 @@ import contextlib
 from ..._base.errors import Unreachable
 from ..._http.bulk.connection import Connection
 from ..._http.client import Client
+from ..lists import Lists
 from ..session import Cluster, read_node
 from .source import Source
 
@@ -22,12 +23,19 @@ class Reader(Source):
         node = read_node(leader)
         super().__init__(leader.url, node.product, node.version, node.clock_offset or 0)
         self.leader = leader
+        self.lists = Lists(leader)
 
     def __enter__(self) -> Reader:
         return self
 
     def __exit__(self, *_error: object) -> None:
         self.close()
+
+    def keys(self, path: str) -> list[str]:
+        """Return the names in a folder. Raise IncompleteList if a policy of the token may hide some."""
+        names = super().keys(path)
+        self.lists.check(path, names)
+        return names
 
     def _connect(self, after_outage: bool) -> Connection:
         if after_outage:

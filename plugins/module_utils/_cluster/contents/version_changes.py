@@ -116,6 +116,9 @@ class _Namespace(Source):
     def get(self, path: str, query: str = "") -> Json:
         return self._root.get(self._prefix + path, query)
 
+    def keys(self, path: str) -> list[str]:
+        return self._root.keys(self._prefix + path)
+
 
 class _Objects(AffectedObjects):
     """The affected objects of one namespace. `report` gets the error for each that cannot be read."""

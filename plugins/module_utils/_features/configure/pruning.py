@@ -12,6 +12,7 @@ import typing as t
 from ..._base import kv
 from ..._base.errors import Forbidden, RaftError
 from ..._base.waiter import Waiter
+from ..._cluster.lists import Lists
 from ..._http.client import Client
 from . import mounts, objects
 from .entries import POLICIES, Entry, api_path
@@ -42,7 +43,7 @@ def undeclared(
 ) -> list[str]:
     """Return the paths below `directory` that no entry names.
 
-    Built-in objects and those of the playbooks are left out.
+    Built-in objects and those of the playbooks are left out. Raise IncompleteList if the token may not see all.
     """
     prefix = mounts.containing(table, directory)
     version = kv.version(table.get(prefix, {}))
@@ -61,7 +62,8 @@ def undeclared(
     if directory == POLICIES:
         named |= {f"{POLICIES}/{name}" for name in BUILT_IN_POLICIES}
     undeclared_paths = []
-    for path in _below(client, waiter, directory):
+    lists = Lists(client)
+    for path in _below(client, waiter, lists, directory):
         belongs_to_playbooks = path.rpartition("/")[2].startswith(OWN_PREFIX)
         if spelling(path) not in named and not belongs_to_playbooks:
             undeclared_paths.append(path)
@@ -83,14 +85,16 @@ def own_policies(client: Client, warnings: list[str]) -> set[str]:
     return {f"{POLICIES}/{name}" for name in names}
 
 
-def _below(client: Client, waiter: Waiter, directory: str) -> list[str]:
+def _below(client: Client, waiter: Waiter, lists: Lists, directory: str) -> list[str]:
     """Return the paths of all objects below `directory`, including those in folders."""
     paths: list[str] = []
     listing = objects.read(client, waiter, directory, "?list=true") or {}
-    for key in listing.get("keys") or ():
+    keys = listing.get("keys") or ()
+    lists.check(directory, keys)
+    for key in keys:
         path = f"{directory}/{key}"
         if key.endswith("/"):
-            paths += _below(client, waiter, path.rstrip("/"))
+            paths += _below(client, waiter, lists, path.rstrip("/"))
         else:
             paths.append(path)
     return paths

@@ -59,6 +59,7 @@ class Reading:
     def take(self) -> Export:
         """Return the configuration, in an order in which an empty cluster accepts it."""
         export = self._export
+        self._reader.lists.require_policies(POLICIES)
         own_mounts = [record.MOUNT]
         if self._holds_only_snapshot_record():
             own_mounts.append(f"{snapshots.MOUNT}/")
@@ -131,7 +132,7 @@ class Reading:
             elif not str(policy.get("expiration") or "0001").startswith("0001"):
                 self._export.left_out[path] = "it expires"
             else:
-                text = accessors.by_path(policy["policy"].replace("\r\n", "\n"), self._table)
+                text = accessors.by_path(policy["policy"], self._table)
                 flags = {field: True for field in POLICY_SETTINGS if policy.get(field)}
                 self._export.entries.append(Entry(path, {"policy": text, **flags}))
 

@@ -11,7 +11,7 @@ import typing as t
 
 from ..._base import hcl, kv
 from ..._base.errors import Forbidden
-from ..._cluster import capabilities, plugin_catalog
+from ..._cluster import capabilities, lists, plugin_catalog
 from ..._cluster.audit import masked
 from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Server
@@ -31,7 +31,6 @@ NEEDS = {
     "sys/audit": ("read", "sudo"),
     "sys/storage/raft/snapshot": ("read",),
 }
-LIST_LIMITS = ("pagination_limit", "list_scan_response_keys_filter_path")
 
 
 def unknown_to_openbao(policy: str) -> list[tuple[int, str]]:
@@ -59,14 +58,14 @@ def token_refusal(reader: Reader) -> str:
             "The token of this run is a batch token or has a limited number of uses, so it would not last. Use a root "
             "token."
         )
-    identity_policies = token.get("identity_policies") or ()
-    policies = {*token["policies"], *identity_policies} - {"root"}
-    for name in sorted(policies):
-        if any(key in reader.find(POLICIES + name).get("policy", "") for key in LIST_LIMITS):
-            return (
-                f"The policy {name} shortens the lists that this token gets, which could hide differences. Use a root "
-                "token."
-            )
+    token_limits = lists.limits_of(token, reader.get)
+    if token_limits.limits:
+        return (
+            f"The policy {token_limits.limits[0].policy} shortens the lists that this token gets, which could hide "
+            "differences. Use a root token."
+        )
+    if token_limits.denied:
+        return f"The token of this run may not read its own policy {token_limits.denied[0]}. Use a root token."
     return ""
 
 

@@ -40,7 +40,7 @@ def examine(leader: Client, is_holdfast: bool, mount_probe: MountProbe, probes: 
             client = in_namespace(leader, namespace) if namespace else leader
             try:
                 in_metrics = _from_metrics(leader, mount) if is_holdfast else []
-                crls.extend(in_metrics or _from_api(client, mount, mount_probe.pause))
+                crls.extend(in_metrics or _from_api(client, mount, mount_probe))
             except Unreachable as exc:  # Each further mount would wait as long.
                 subject = f"{mount}crls of {namespace}" if namespace else f"{mount}crls"
                 probes.failed.append(Check(f"{subject} and later mounts", str(exc)))
@@ -62,14 +62,15 @@ def _from_metrics(leader: Client, mount: str) -> list[LoginCrl]:
     return crls
 
 
-def _from_api(client: Client, mount: str, pause: float) -> t.Iterator[LoginCrl]:
+def _from_api(client: Client, mount: str, mount_probe: MountProbe) -> t.Iterator[LoginCrl]:
     namespace = client.settings.namespace or ""
     try:
         names = with_short_retries(client).get(f"{kv.quoted(mount)}crls/?list=true").data.get("keys") or ()
     except NotFound:
-        return
+        names = ()
+    mount_probe.is_complete(client, f"{mount}crls/", names)
     for name in names:
-        time.sleep(pause)
+        time.sleep(mount_probe.pause)
         path = f"{mount}crls/{name}"
         source = with_short_retries(client).get(kv.quoted(path)).data.get("cdp") or {}
         next_update = 0

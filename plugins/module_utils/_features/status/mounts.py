@@ -18,6 +18,7 @@ import typing as t
 from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, Sealed, Unreachable
 from ..._cluster import plugin_catalog
+from ..._cluster.lists import IncompleteList, Lists
 from ..._host.probing import RATE_LIMITED, Check, Probes, is_rate_limit
 from ..._http.client import Client
 from .evidence import DeadMount
@@ -50,6 +51,18 @@ class MountProbe:
         self.has_all_namespaces = True
         self.pause = 0.0
         self._probes = probes
+        self._lists: Lists | None = None
+
+    def is_complete(self, client: Client, path: str, names: t.Sized) -> bool:
+        """Return whether the client has got all names in a folder. If not, record that as a failed probe."""
+        namespace = client.settings.namespace or ""
+        self._lists = self._lists or Lists(in_namespace(client, ""))
+        try:
+            self._lists.check(path, names, namespace)
+        except IncompleteList as exc:
+            self._probes.failed.append(Check("the token's view", str(exc)))
+            return False
+        return True
 
     def respect_quotas(self, leader: Client) -> None:
         """Use at most a quarter of the global rate limit, which may block this client when it is exceeded."""
@@ -95,16 +108,20 @@ class MountProbe:
     def try_namespaces(self, parent: Client) -> None:
         """Try the mounts of all namespaces below that of the client."""
         parent_path = parent.settings.namespace or ""
-        names: list[str] | None = None
+        names: list[str] = []
+        is_complete = False
         if parent_path:
             attempt = self._probes.attempt(f"the namespaces in {parent_path}", namespace=parent_path)
         else:
             attempt = self._probes.attempt("the namespaces", kind="namespace_seal")
         with attempt:
-            names = _read(parent, "sys/namespaces?list=true").get("keys") or []
-        if names is None:
+            listing = _read(parent, "sys/namespaces?list=true", ok=(200, 404))
+            names = listing.get("keys") or []
+            lacks_namespaces = bool(listing.get("errors"))  # An empty list is a 404 without a message.
+            is_complete = lacks_namespaces or self.is_complete(parent, "sys/namespaces", names)
+        if not is_complete:
             self.has_all_namespaces = False
-        for name in names or ():
+        for name in names:
             self.namespaces.append(parent_path + name)
             child = in_namespace(parent, parent_path + name)
             if types := self.read_types(child):
@@ -142,11 +159,11 @@ def suspects(server: Client, types: t.Mapping[str, str], pause: float) -> t.Iter
             yield path
 
 
-def _read(client: Client, path: str) -> t.Mapping[str, t.Any]:
+def _read(client: Client, path: str, ok: t.Sequence[int] = (200,)) -> t.Mapping[str, t.Any]:
     try:
-        return client.get(path).data
+        return client.get(path, ok).data
     except NotFound:
-        return {}  # It has no namespaces, or it is a version of holdfast without auth methods.
+        return {}  # It lacks the feature, as a version of holdfast without auth methods does.
     except Sealed:
         if client.settings.namespace:
             raise NotPossible("the namespace is sealed or locked") from None

@@ -113,6 +113,7 @@ def cached_objects(leader: Client, mount_probe: mounts.MountProbe, probes: Probe
                 time.sleep(mount_probe.pause)
                 client = mounts.in_namespace(leader, folder.namespace)
                 names = client.get(f"{kv.quoted(folder.path)}?list=true", ok=(200, 404)).data.get("keys") or ()
+                mount_probe.is_complete(client, folder.path, names)
                 reads += [folder._replace(path=f"{folder.path}/{name}") for name in names]
                 if len(reads) > MAX_OBJECTS:
                     raise NotPossible(f"only the first {MAX_OBJECTS} were compared")

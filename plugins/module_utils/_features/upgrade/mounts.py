@@ -13,6 +13,8 @@ from ..._base.errors import ApiError, Forbidden, NotFound, Sealed
 from ..._cluster import plugin_catalog
 from ..._cluster.plugin_catalog import Json
 
+ListCheck = t.Callable[[str, t.Sized], None]
+
 
 class Mount(t.NamedTuple):
     """A mount or a database connection, with the kind, name and pinned version of its plugin.
@@ -30,11 +32,14 @@ class Mount(t.NamedTuple):
 class MountSurvey:
     """One reading of all namespaces. `get` returns the data at a path.
 
+    `check_list` raises an error if the names in a folder may be incomplete. A root token needs none.
+
     `unchecked` names what a missing permission or a namespace's own seal hides. Any other error is raised.
     """
 
-    def __init__(self, get: t.Callable[[str], Json]) -> None:
+    def __init__(self, get: t.Callable[[str], Json], check_list: ListCheck | None = None) -> None:
         self._get = get
+        self._check_list = check_list
         self.mounts: list[Mount] = []
         self.dead: list[str] = []
         self.unchecked: list[str] = []
@@ -87,7 +92,10 @@ class MountSurvey:
         return False
 
     def _keys(self, path: str) -> list[str]:
-        return list(self._read_optional(path, "?list=true").get("keys") or ())
+        names = list(self._read_optional(path, "?list=true").get("keys") or ())
+        if self._check_list:
+            self._check_list(path, names)
+        return names
 
     def _read_optional(self, path: str, query: str = "") -> Json:
         try:

@@ -48,7 +48,9 @@ class Vault(reader.Reader):
             return types.SimpleNamespace(body=self.get(path), data=self.get(path))
 
         node = types.SimpleNamespace(product=product, version=version, clock_offset=0)
-        super().__init__(types.SimpleNamespace(url="https://n1:8200", get=respond, put=respond, node=node))
+        settings = types.SimpleNamespace(namespace=None)
+        leader = types.SimpleNamespace(url="https://n1:8200", settings=settings, get=respond, put=respond, node=node)
+        super().__init__(leader)
 
     def get(self, path, query=""):
         answer = self.answers.get(path, (404,))

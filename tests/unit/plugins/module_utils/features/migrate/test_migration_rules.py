@@ -121,6 +121,7 @@ ANSWERS: dict[str, t.Any] = {
     "sys/policies/acl/": {"keys": []},
     "auth/token/accessors/": {"keys": ["acc"]},
     "auth/token/lookup-accessor": {"path": "auth/token/root"},
+    "auth/token/lookup-self": {"policies": ["root"]},
     "kv/config": {},
     "kv/metadata/": {"keys": ["a"]},
     "kv/metadata/a": {"versions": {"1": {}}},
