@@ -24,14 +24,16 @@ def test_the_text_of_a_server_stays_text(program: str, tmp_path: pathlib.Path) -
         for first in range(0, len(STRINGS), 30):
             paths.append(f"identity/group/name/{{{{ {first} }}}}")
             old.call(paths[-1], metadata={f"k{number}": text for number, text in enumerate(STRINGS[first:][:30])})
-        for key in ("__ansible_unsafe", "__ansible_vault", "__ansible_type"):  # These have a meaning in Ansible's JSON.
+        for key in ("__ansible_unsafe", "__ansible_vault"):  # These have a meaning in Ansible's JSON.
             paths.append(f"identity/group/name/{key}")
             old.call(paths[-1], metadata={key: "{{ 6 * 7 }}"})
+        old.call("identity/group/name/reserved", metadata={"__ansible_type": "a"})
         old.request("PUT", "identity/group/name/surrogate", {"metadata": {"note": "\ud800"}})  # Vault refuses it.
         old.call("sys/auth/people", type="userpass", description=f"{HEADER}[[ 6 * 7 ]]")
         old.call("auth/people/users/ann", password="long-enough", token_policies=['w\u2028note: "{{ 6 * 7 }}" #'])
 
         old.play("export_config", "-e", f"holdfast_export_file={file}")
+        assert "# - identity/group/name/reserved: Ansible cannot" in file.read_text()
         assert "all in place" in old.play("configure", "-e", f"@{file}", "--check", "--diff")
         new.play("configure", "-e", f"@{file}")
         for path in paths:

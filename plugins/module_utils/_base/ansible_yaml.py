@@ -13,6 +13,7 @@ import typing as t
 from .errors import MissingLibrary, RaftError
 
 STRING_TAG = "tag:yaml.org,2002:str"
+RESERVED_KEY = "__ansible_type"
 # YAML allows 1,024 characters for a key without a question mark, and the escape of one character takes up to ten.
 MAX_ESCAPED_KEY_LENGTH = 100
 _TEMPLATE = re.compile(r"\{[{%#]|\A#jinja2:")  # That header can choose any other delimiters.
@@ -22,6 +23,13 @@ _SURROGATE = re.compile("[\ud800-\udfff]")
 def is_template(text: str) -> bool:
     """Return whether Ansible would evaluate a string that it trusts."""
     return bool(_TEMPLATE.search(text))
+
+
+def has_reserved_key(value: t.Any) -> bool:
+    """Return whether data has the key that makes ansible-core 2.19 take a mapping for an object of its own."""
+    if isinstance(value, dict):
+        return RESERVED_KEY in value or has_reserved_key(list(value.values()))
+    return isinstance(value, list) and any(map(has_reserved_key, value))
 
 
 def comment(text: str) -> str:

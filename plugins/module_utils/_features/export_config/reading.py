@@ -12,7 +12,7 @@ import functools
 import json
 import typing as t
 
-from ..._base import kv, server_texts
+from ..._base import ansible_yaml, kv, server_texts
 from ..._cluster.backup import record as snapshots
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import Unreadable, mounts_of, policy_names
@@ -78,13 +78,13 @@ class Reading:
         self._system_settings()
         self._resolve_references()
         for entry in export.entries:
-            if not principals.is_path(entry.path):
-                export.left_out[entry.path] = "no entry can have such a path"
+            if obstacle := _why_not_an_entry(entry):
+                export.left_out[entry.path] = obstacle
             elif any(GROUP_ID in text for text in texts_in(entry.data)):
                 export.left_out[f"{entry.path} (the group IDs in its templates)"] = (
                     "they differ in another cluster; use identity.groups.names"
                 )
-        export.entries = [entry for entry in export.entries if principals.is_path(entry.path)]
+        export.entries = [entry for entry in export.entries if not _why_not_an_entry(entry)]
         return export
 
     def _resolve_references(self) -> None:
@@ -250,6 +250,15 @@ class Reading:
             for name in self._reader.keys("sys/namespaces/"):
                 export.left_out[f"sys/namespaces/{name}"] = "namespaces are not exported"
                 self._targets.namespaces.append(name)
+
+
+def _why_not_an_entry(entry: Entry) -> str:
+    """Return why the playbook configure could not apply an object, or ""."""
+    if not principals.is_path(entry.path):
+        return "no entry can have such a path"
+    if ansible_yaml.has_reserved_key(dict(entry.data)):
+        return f"Ansible cannot pass on its key {ansible_yaml.RESERVED_KEY}"
+    return ""
 
 
 def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dict[str, t.Any]:
