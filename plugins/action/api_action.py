@@ -33,6 +33,7 @@ from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_pro
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import can_serve_cipher, serve_cipher, with_decrypted_files
 from ..plugin_utils._plan.inventory.values import RunVariables
+from ..plugin_utils._plan.repeated import with_repeated
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -60,7 +61,9 @@ class ActionModule(NormalAction):  # type: ignore[misc]
                     result = super().run(tmp, values)
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"
-        add_advice(result, self._task.action, values.get("holdfast_plan"), RunVariables(values))
+        if result.get("failed"):
+            variables = with_repeated(RunVariables(values), self, values)
+            add_advice(result, self._task.action, values.get("holdfast_plan"), variables)
         if "forecast" in result:
             forecast.record(result.pop("forecast"))
         return result

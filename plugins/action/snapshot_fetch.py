@@ -18,6 +18,7 @@ from ..plugin_utils._actions.packages import install_package
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._features.restore.snapshot_fetch import fetch_snapshot, with_commands
 from ..plugin_utils._plan.inventory.values import RunVariables
+from ..plugin_utils._plan.repeated import with_repeated
 
 
 class ActionModule(Action):
@@ -31,7 +32,8 @@ class ActionModule(Action):
             result = fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
         finally:
             internals.remove_temporary_directory(self, force=True)
-        return with_commands(result, RunVariables(Templated(task_vars, self._templar.template)))
+        variables = RunVariables(Templated(task_vars, self._templar.template))
+        return with_commands(result, with_repeated(variables, self, task_vars))
 
     def _download(self, options: Values, task_vars: Values) -> Values:
         controller_inputs = {

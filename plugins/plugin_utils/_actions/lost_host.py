@@ -14,6 +14,7 @@ from ansible.plugins.action import ActionBase, normal
 from ...module_utils._base.text import playbook_arguments
 from .._plan import command_line
 from .._plan.inventory.values import RunVariables
+from .._plan.repeated import with_repeated
 from .controller import Templated, Values
 from .forecast import is_users_play
 
@@ -53,7 +54,7 @@ def advises_on_lost_host(run: t.Callable[..., Values]) -> t.Callable[..., Values
             playbook = (values.get("holdfast_plan") or {}).get("playbook")
             if playbook not in PLAYBOOKS or action._task.ignore_unreachable or is_users_play(values):
                 raise
-            variables = RunVariables(Templated(values, action._templar.template))
+            variables = with_repeated(RunVariables(Templated(values, action._templar.template)), action, values)
             return {"unreachable": True, "msg": with_remedy(str(exc), values["inventory_hostname"], variables)}
 
     return run_with_advice

@@ -13,35 +13,23 @@ import shutil
 import sys
 import typing as t
 
-import yaml
 from ansible import context
-from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 from ansible.parsing.splitter import parse_kv
 
 from ...module_utils._base.text import PLAYBOOK_COMMAND
 from . import login_options
 from .inventory.invocation import read_invocation
-from .inventory.values import RunVariables, absolute
-from .inventory.variables import LAUNCH_VARIABLES, LOCATION_VARIABLES
+from .inventory.values import RunVariables, Variables, absolute
+from .inventory.variables import LAUNCH_VARIABLES
 from .login_options import Need
+from .repeated import REPEATED, SELECTING, in_option, may_be_secret
 
 # The Makefile sets this variable when its targets work on the local cluster. Another Makefile has other targets.
 LOCAL_MAKE = "HOLDFAST_LOCAL_MAKE"
 # `make restore` sets this variable to the command that runs it again, without FILE.
 MAKE_RESTORE = "HOLDFAST_MAKE_RESTORE"
 OUTSIDE_AWX = "outside AWX, with a copy of holdfast_home: "
-# The variables that say how to log in. None of them can hold a password.
-LOGIN_VARIABLES = (
-    "ansible_user",
-    "ansible_ssh_user",
-    "ansible_port",
-    "ansible_ssh_port",
-    "ansible_private_key_file",
-    "ansible_ssh_private_key_file",
-    "ansible_become_method",
-    "ansible_become_user",
-)
 BY_MAKE = {
     "build": "cluster",
     "unseal": "cluster",
@@ -58,15 +46,15 @@ def is_imported_dry_run() -> bool:
     return bool(context.CLIARGS.get("check") and read_invocation(DataLoader()).directories)
 
 
-def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
+def command(words: str, playbooks: str, sources: t.Sequence[str], repeated: Variables | None = None) -> str:
     """Return the shell command that runs another playbook in the same way as this one.
 
     `words` is the playbook's name followed by any options. `playbooks` is the directory of the playbooks, and `sources`
-    are the inventories.
+    are the inventories. `repeated` has the variables that only this run has, and the next one needs.
     """
     name, space, extra_options = words.partition(" ")
     login = login_options.of_this_run()
-    if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not extra_options and not login:
+    if os.environ.get(LOCAL_MAKE) and name in BY_MAKE and not (extra_options or login or repeated):
         return f"make {BY_MAKE[name]}"
     if "ansible_collections/holdfast/raft" in playbooks:
         playbook_argument = f"holdfast.raft.{name}"
@@ -74,7 +62,20 @@ def command(words: str, playbooks: str, sources: t.Sequence[str]) -> str:
         directory = playbooks.removesuffix("/steps")  # The plays that several playbooks share are there.
         playbook_argument = shlex.quote(os.path.relpath(os.path.join(directory, f"{name}.yml")))
     sources = [min(source, os.path.relpath(source), key=len) for source in sources]
-    return f"{program('ansible-playbook')}{options(sources)}{login} {playbook_argument}{space}{extra_options}"
+    shared_options = options(sources, repeated) + login
+    return f"{program('ansible-playbook')}{shared_options} {playbook_argument}{space}{extra_options}"
+
+
+def for_another_controller(words: str, variables: RunVariables) -> str:
+    """Return a command that names this run's cluster, but none of its files. The user fills in the inventory."""
+    chosen = dict(variables.value(REPEATED) or {})
+    for option in context.CLIARGS.get("extra_vars") or ():
+        chosen = {**in_option(str(option)), **chosen}
+    if group := chosen.get("holdfast_group") or variables.text("holdfast_group"):  # It may come from a file.
+        chosen["holdfast_group"] = group
+    names = [name for name in ("holdfast_group", "holdfast_cluster_name") if chosen.get(name)]
+    selection = "".join(f" -e {shlex.quote(_assignment(name, chosen[name]))}" for name in names)
+    return f"{PLAYBOOK_COMMAND}{words}{selection}"
 
 
 def ad_hoc(variables: RunVariables, has_routes: bool) -> str:
@@ -87,7 +88,7 @@ def ad_hoc(variables: RunVariables, has_routes: bool) -> str:
         return f"{OUTSIDE_AWX}ansible{' -i INVENTORY' if has_routes else ''}"
     if not has_routes:
         return program("ansible") + login_options.of_this_run(Need.VAULT)
-    inventory = options(variables.value("ansible_inventory_sources"))
+    inventory = options(variables.value("ansible_inventory_sources"), variables.value(REPEATED))
     return program("ansible") + inventory + login_options.of_this_run(Need.VAULT | Need.CONNECTION)
 
 
@@ -104,7 +105,7 @@ def for_this_inventory(words: str, variables: RunVariables) -> str:
     if is_awx_job(variables):
         return launch(words, variables)
     sources = list(map(str, variables.value("ansible_inventory_sources") or ()))
-    return command(words, variables.text("playbook_dir"), sources)
+    return command(words, variables.text("playbook_dir"), sources, variables.value(REPEATED))
 
 
 def in_sequence(playbooks: t.Sequence[str], variables: RunVariables) -> str:
@@ -131,7 +132,7 @@ def launch(words: str, variables: RunVariables) -> str:
             continue
         answers = json.loads(value) if value.startswith("{") else parse_kv(value)
         if not set(answers) <= set(LAUNCH_VARIABLES):
-            return f"{OUTSIDE_AWX}{PLAYBOOK_COMMAND}{words}"
+            return f"{OUTSIDE_AWX}{for_another_controller(words, variables)}"
         inputs += [f"{variable}={answer}" for variable, answer in answers.items()]
     launch_text = f"launch {template_name(name.replace('_', ' '), variables)}"
     return f"{launch_text} with {' and '.join(inputs)}" if inputs else launch_text
@@ -158,16 +159,18 @@ def program(name: str) -> str:
     return shlex.quote(own_program)
 
 
-def options(sources: t.Sequence[str] | None) -> str:
+def options(sources: t.Sequence[str] | None, repeated: Variables | None = None) -> str:
     """Return the quoted `-i` and `-e` options with which ansible-playbook finds the same cluster and its keys again.
 
     Variable files are repeated. Single variables are repeated only if they locate the cluster or describe the login,
-    because others may be secrets.
+    because others may be secrets. The variables in `repeated` follow them.
     """
     arguments = [("-i", str(source)) for source in sources or ()]
     for extra_vars in context.CLIARGS.get("extra_vars") or ():
         for value in _repeatable_values(str(extra_vars)):
             arguments.append(("-e", value))
+    for name, value in (repeated or {}).items():
+        arguments.append(("-e", _assignment(name, value)))
     return "".join(f" {option} {shlex.quote(value)}" for option, value in arguments)
 
 
@@ -175,17 +178,15 @@ def _repeatable_values(extra_vars: str) -> list[str]:
     """Return the parts of one `-e` option that the next command needs."""
     if extra_vars.startswith("@"):
         return ["@" + absolute(extra_vars[1:])]
-    try:
-        variables = yaml.safe_load(extra_vars) if extra_vars.startswith(("{", "[")) else parse_kv(extra_vars)
-    except (yaml.YAMLError, AnsibleError):  # It may be encrypted.
-        return []
-    values = []
-    for name, value in (variables or {}).items():
-        is_proxy_without_password = name == "holdfast_proxy" and "@" not in str(value)
-        if not (name in (*LOCATION_VARIABLES, *LOGIN_VARIABLES) or is_proxy_without_password) or value in ("", None):
-            continue
-        if isinstance(value, str) and shlex.quote(value) == value:
-            values.append(f"{name}={value}")
-        else:
-            values.append(json.dumps({name: value}))
-    return values
+    return [
+        _assignment(name, value)
+        for name, value in in_option(extra_vars).items()
+        if name in SELECTING and value not in ("", None) and not may_be_secret(name, value)
+    ]
+
+
+def _assignment(name: str, value: t.Any) -> str:
+    """Return the argument of `-e` that sets a variable."""
+    if isinstance(value, str) and shlex.quote(value) == value:
+        return f"{name}={value}"
+    return json.dumps({name: value})

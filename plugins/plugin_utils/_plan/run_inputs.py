@@ -27,6 +27,7 @@ from .inventory.unmanaged import group_of, unmanaged_error
 from .inventory.values import RunVariables, Variables, absolute, flag
 from .plan import MemberEntry, Options, Plan
 from .playbook import Playbook
+from .repeated import REPEATED
 
 RETIRED = "holdfast_retired"
 RESTART_LOCK_S = 30  # A restart begins a few seconds after the restart check.
@@ -410,4 +411,5 @@ def old_inputs(new: RunInputs) -> RunInputs:
             "was changed"
         )
     variables = RunVariables(new.hostvars[hosts[0]]).overridden(holdfast_group=group)
+    variables = variables.overridden(**{REPEATED: {"holdfast_group": group}})
     return dataclasses.replace(new, variables=variables, play_hosts=hosts, initial_hosts=hosts)

@@ -27,6 +27,7 @@ from ..._plan.inventory.references import used_names
 from ..._plan.inventory.values import Variables
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import ModuleResult, Plan
+from ..._plan.repeated import REPEATED
 from ..._plan.run_inputs import RunInputs
 from ..servers.role import node_options
 from ..status.evidence import gather
@@ -84,7 +85,10 @@ def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mo
     left_out = {name for host in hosts for name in carried.missing_names(written[host], hosts[host])}
     if left_out:
         lines.append(f"copy these variables yourself, if you still need them: {', '.join(sorted(left_out))}")
-    command = command_line.command("adopt --check --diff", inputs.variables.text("playbook_dir"), [path])
+    repeated = dict(inputs.variables.value(REPEATED) or {})
+    for name in ("holdfast_service", "holdfast_data_dir"):  # They describe the servers before their adoption.
+        repeated.pop(name, None)
+    command = command_line.command("adopt --check --diff", inputs.variables.text("playbook_dir"), [path], repeated)
     if command_line.is_awx_job(inputs.variables):
         template = command_line.template_name("adoption plan", inputs.variables)
         command = f"replace the repository's inventory with {path}, and launch {template}"

@@ -10,7 +10,6 @@ import contextlib
 import os
 
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.text import PLAYBOOK_COMMAND
 from ....module_utils._cluster.seal.rekey import BEFORE
 from ....module_utils._features.servers.data_key import can_miss_key
 from ..._plan import changes, command_line, login_options
@@ -82,5 +81,5 @@ def _command(inputs: RunInputs, words: str) -> str:
     has_old_keys = os.path.basename(inputs.paths.keys.shares_file).startswith(BEFORE)
     if has_old_keys or inputs.variables.flag("holdfast_partial"):
         login = "" if command_line.is_awx_job(inputs.variables) else login_options.of_this_run()
-        return f"{PLAYBOOK_COMMAND}{words}{login}"
+        return command_line.for_another_controller(words, inputs.variables) + login
     return command_line.for_this_inventory(words, inputs.variables)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The commands that a playbook names as next steps."""
 
+import jinja2
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, repeated
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 
 INSTALLED = "/usr/share/ansible_collections/holdfast/raft/playbooks"
@@ -53,6 +54,39 @@ def test_only_the_local_cluster_is_given_make_targets(monkeypatch, environment, 
 def test_a_job_names_the_template_and_the_answers(words, running_template, remedy):
     variables = RunVariables({"awx_job_id": 7, "awx_job_template_name": running_template})
     assert command_line.for_this_inventory(words, variables) == remedy
+
+
+@pytest.mark.parametrize(
+    ("imported", "extra_vars", "inventory", "expected"),
+    [
+        ({}, "stage=a", {"holdfast_home": "/fixed"}, {}),
+        ({"holdfast_group": "{{ stage }}"}, "stage=a", {}, {"holdfast_group": "a"}),
+        ({"stage": "a"}, "", {"holdfast_home": "/{{ stage }}"}, {"holdfast_home": "/a"}),
+        ({}, "stage=a", {"holdfast_pki_dir": "/{{ stage }}"}, {"holdfast_pki_dir": "/a"}),
+        ({"stage": "a"}, "", {"holdfast_node_instance": "{{ stage }}{{ inventory_hostname }}"}, {"stage": "a"}),
+        ({"holdfast_release": "openbao 2.6.2"}, "", {}, {"holdfast_release": "openbao 2.6.2"}),
+        ({"holdfast_force": True, "holdfast_confirm": "a", "holdfast_clean": "a"}, "", {}, {}),
+        ({"holdfast_token": "{{ token }}"}, "", {"token": "planted"}, {"holdfast_token": "{{ token }}"}),
+        ({"holdfast_token": "{{ token }}", "token": "planted"}, "", {}, {}),
+        ({"holdfast_token": "planted", "holdfast_seal": {"transit": {"token": "planted"}}}, "", {}, {}),
+        ({"holdfast_proxy": "http://a:planted@b", "holdfast_postgresql_url": "password=planted"}, "", {}, {}),
+        ({"holdfast_release": "{{ url }}", "url": "https://a/b?token=planted"}, "", {}, {}),
+        ({"holdfast_token_command": "get {{ pin }}"}, "pin=planted", {}, {"holdfast_token_command": "get {{ pin }}"}),
+    ],
+)
+def test_a_command_repeats_what_selects_the_cluster_and_no_secret(
+    monkeypatch, imported, extra_vars, inventory, expected
+):
+    monkeypatch.setattr(command_line.context, "CLIARGS", {"extra_vars": [extra_vars]})
+    written = {**inventory, **imported, **repeated.in_option(extra_vars)}
+    assert repeated.of_task(imported, written, lambda value: jinja2.Template(value).render(written)) == expected
+
+
+def test_a_command_for_another_controller_names_the_cluster(monkeypatch):
+    monkeypatch.setattr(command_line.context, "CLIARGS", {"extra_vars": ["holdfast_shares_file=mine"]})
+    variables = RunVariables({repeated.REPEATED: {"holdfast_group": "staging", "holdfast_home": "/a"}})
+    command = command_line.for_another_controller("unseal", variables)
+    assert command == "ansible-playbook -i INVENTORY holdfast.raft.unseal -e holdfast_group=staging"
 
 
 @pytest.mark.parametrize(("installed", "expected"), [(["usr"], "usr"), (["local"], "local"), ([], "")])
