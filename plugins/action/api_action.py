@@ -15,6 +15,7 @@ from __future__ import annotations
 
 import os
 
+from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ..module_utils._base.errors import RaftError
@@ -23,7 +24,7 @@ from ..plugin_utils._actions.api import add_advice, exposed_keys_warning, moves_
 from ..plugin_utils._actions.controller import (
     Templated,
     Values,
-    ignored_api_warning,
+    api_error,
     use_controller,
     with_api_defaults,
     with_first_server,
@@ -71,8 +72,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
     def _apply_api(self, values: Values) -> Values:
         """Apply holdfast_api to the task, and return the task variables to use."""
         api = self._templar.template(values.get("holdfast_api"))
-        if warning := ignored_api_warning(api):
-            self._display.warning(warning)
+        if error := api_error(api):
+            raise AnsibleActionFail(error)
         if not isinstance(api, dict):
             return values
         module = self._task.action.rpartition(".")[2]

@@ -10,8 +10,12 @@ import typing as t
 
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
+from ..plugin_utils._actions.forecast import is_users_play
 from ..plugin_utils._actions.proxy.action import uses_proxy
+from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import serve_cipher
+from ..plugin_utils._plan.inventory.extra_vars import refusal
+from ..plugin_utils._plan.inventory.unknown import host_errors
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -19,5 +23,10 @@ class ActionModule(NormalAction):  # type: ignore[misc]
 
     @uses_proxy
     def run(self, tmp: str | None = None, task_vars: dict[str, t.Any] | None = None) -> dict[str, t.Any]:
+        variables = task_vars or {}
+        is_role = self._task.action.endswith("holdfast_pki") and internals.is_in_role(self._task)
+        # The collection's playbooks check their variables earlier.
+        if is_role and is_users_play(variables) and (error := refusal(host_errors(variables))):
+            return {"failed": True, "msg": error}
         with serve_cipher(self):
             return dict(super().run(tmp, task_vars))

@@ -11,11 +11,12 @@ import json
 import pathlib
 import typing as t
 
+from ..module_utils._base.errors import RaftError
 from ..modules.snapshot_job import SPEC
 from ..plugin_utils._actions.controller import (
     Action,
     Values,
-    ignored_api_warning,
+    api_error,
     run_module,
     use_controller,
     with_api_defaults,
@@ -51,8 +52,8 @@ class ActionModule(Action):
 
     def _read_api(self, task_vars: Values) -> Values:
         api = self._templar.template(task_vars.get("holdfast_api"))
-        if warning := ignored_api_warning(api):
-            self._display.warning(warning)
+        if error := api_error(api):
+            raise RaftError(error)
         return api if isinstance(api, dict) else {}
 
     def _call(self, options: Values, controller_inputs: Values, task_vars: Values) -> Values:

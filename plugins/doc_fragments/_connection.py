@@ -23,8 +23,8 @@ notes:
   - 'Set the variable C(holdfast_api) to name the cluster once for all tasks, such as
     C({url: "https://10.0.0.1:8200", ca_cert: ca.pem, token_file: init.json, shares_file: init.json}). It supplies the
     options that a task omits, and the module then runs on the controller, unless the task has C(delegate_to). Its other
-    keys are C(token), C(token_command), C(shares_command), C(tls_server_name) and C(proxy). Any further key is ignored
-    with a warning.'
+    keys are C(token), C(token_command), C(shares_command), C(tls_server_name) and C(proxy). Any further key is
+    refused.'
   - Without C(holdfast_api), the module calls the API from the task's host. Run it on the controller
     (C(delegate_to=localhost), C(become=false)), which has the credentials and the CA.
   - There are exceptions to C(holdfast_api). M(holdfast.raft.raft_join) does not take its C(url).

@@ -130,6 +130,47 @@ def test_bad_variables_stop_an_imported_playbook(repository):
     assert "-e has cut the value" in repository.shell(f"ansible-playbook own.yml --check {cut_value}", fails=True)
 
 
+def test_a_misspelt_variable_of_any_host_or_role_stops_the_run(repository):
+    repository.write("inventory/more.yml", {"holdfast": {"hosts": {"n2": {"holdfst_zone": "{{ rack }}"}}}})
+    output = repository.shell("ansible-playbook -i inventory holdfast.raft.build --check --limit n1", fails=True)
+    assert "n2: there is no variable holdfst_zone; did you mean holdfast_zone?" in " ".join(output.split())
+
+    for role, name in (("holdfast_pki", "holdfast_pki_valid_day"), ("holdfast_node", "holdfast_node_loglevel")):
+        roles = [{"role": f"holdfast.raft.{role}", "vars": {name: 1, "holdfast_pki_dir": "{{ holdfast_local_dir }}"}}]
+        repository.write("own.yml", [{"hosts": "n1", "gather_facts": False, "roles": roles}])
+        assert f"there is no variable {name}" in repository.shell("ansible-playbook own.yml", fails=True)
+
+    task = {"holdfast.raft.raft_info": {}, "vars": {"holdfast_api": {"ulr": "https://127.0.0.1:1"}}}
+    repository.write("own.yml", [{"hosts": "n1", "gather_facts": False, "tasks": [task]}])
+    assert "holdfast_api has unknown keys: ulr" in repository.shell("ansible-playbook own.yml", fails=True)
+    assert not (repository.directory / "cluster").exists()
+
+
+@pytest.mark.gate
+def test_a_printed_command_acts_on_the_cluster_of_the_import(repository, archive):
+    """The inventory's own cluster is not built, so a command that goes there fails."""
+    host = {"holdfast_local_dir": str(repository.directory / "staging")}
+    repository.write("inventory/more.yml", {"staging": {"hosts": {"s1": host}}})
+    repository.write("ansible.cfg", (repository.directory / "ansible.cfg").read_text().replace("/hosts.yml", ""))
+    variables = {
+        "stage": "staging",
+        "holdfast_group": "{{ stage }}",
+        "holdfast_cluster_name": "{{ stage }}",
+        "holdfast_secrets_dir": "{{ holdfast_local_dir }}/keys of {{ stage }}",
+        "holdfast_node_archive": archive,
+        "holdfast_environment": {"A_PASSWORD": "planted"},
+    }
+    try:
+        repository.site("build", "seal", vars=variables)
+        output = repository.site("status", vars=variables, fails=True)
+        command = re.search(r'"\s*(ansible-playbook .*holdfast\.raft\.unseal)', output)[1].replace('\\"', '"')
+        assert "planted" not in output
+        repository.shell(command)
+        assert "cluster staging is healthy" in repository.shell(command.replace("raft.unseal", "raft.status"))
+    finally:
+        repository.site("clean", vars={**variables, "holdfast_clean": "staging"})
+
+
 @pytest.mark.parametrize("lookup", ["file", "template"])
 def test_a_failed_lookup_names_its_entry_and_file(repository, lookup):
     policy = {

@@ -34,7 +34,7 @@ def described(place: pathlib.Path, archive: str) -> LocalCluster:
         "ansible_python_interpreter": sys.executable,
         "holdfast_local_dir": str(place / "cluster"),
         "holdfast_node_archive": archive,
-        "holdfast_log_level": "debug",
+        "holdfast_color": "blue",
     }
     cluster.inventory = place / "hosts.json"
     cluster.inventory.write_text(
@@ -51,7 +51,7 @@ def test_two_clusters_run_at_once(tmp_path: pathlib.Path, archive: str, monkeypa
             outputs = [recap.output for recap in pool.map(lambda cluster: cluster.play("build"), clusters)]
         for output in outputs:
             assert "is healthy, failure tolerance: 1" in output
-            assert " ".join(output.split()).count("did you mean holdfast_node_log_level?") == 1
+            assert " ".join(output.split()).count("holdfast_color is not a variable") == 1
             lines = [line for line in output.splitlines() if not line.startswith("  running: ")]
             report = [line for line in lines if line.startswith(REPORT_OF_CHANGES)]
             assert ("joined n2, n3" in report, len(report) <= len(REPORT_OF_CHANGES)) == (True, True), output

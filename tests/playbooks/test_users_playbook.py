@@ -26,7 +26,7 @@ def play(cluster: LocalCluster, *arguments: str, nodes: int = 1, fails: bool = F
 def test_check_mode_passes_on_bare_hosts(cluster: LocalCluster) -> None:
     output = play(cluster, "--check", "--diff", nodes=3)
     assert "check mode could not check that the server can join" in output
-    assert "did you mean holdfast_node_log_level?" in output
+    assert "holdfast_color is not a variable" in output
     assert not cluster.ca_cert.exists()
 
 

@@ -14,7 +14,7 @@
     - role: holdfast.raft.holdfast_pki
     - role: holdfast.raft.holdfast_node
       vars:
-        holdfast_node_loglevel: misspelt on purpose
+        holdfast_color: the user's own
 
 - name: Form and use the cluster
   hosts: n1

@@ -54,9 +54,8 @@ Unless its row says otherwise, a variable belongs to the whole cluster.
 A run [warns if the hosts disagree](operate/several-clusters.md#variables-of-the-whole-cluster).
 
 The playbooks reject a wrong type before they change anything.
-An unknown name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
-**Read those warnings:** a misspelt `holdfast_snapshot_schedule` means that no snapshots are scheduled.
-A name is rejected only if it is one typing error away from one of the oldest variables.
+They and the roles also reject a name that resembles one of ours, and a misspelt key in one of our dictionaries.
+Any other name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
 For the order in which token sources apply, see
 [Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).
 

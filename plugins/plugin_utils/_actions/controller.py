@@ -116,18 +116,18 @@ def with_first_server(arguments: Values, api: t.Mapping[str, t.Any], environment
     return {"url": first_url, "peers": peers, **arguments}
 
 
-def ignored_api_warning(api: object) -> str:
-    """Return a warning if holdfast_api or one of its keys has no effect, or an empty string. It quotes no value."""
+def api_error(api: object) -> str:
+    """Return an error if holdfast_api or one of its keys would have no effect, or "". It quotes no value."""
     if not api:
         return ""
     if not isinstance(api, dict):
-        return "holdfast_api is ignored, because it is not a dictionary. Write it like {url: ADDRESS, token_file: PATH}"
+        return "holdfast_api is not a dictionary; nothing was changed. Write it like {url: ADDRESS, token_file: PATH}"
     # A missing space after a colon makes the value a part of the key.
     unknown_keys = sorted(re.sub(r"(?s)([^\w-]).+", r"\1...", str(key)) for key in api if key not in API_KEYS)
     if not unknown_keys:
         return ""
     return (
-        f"holdfast_api has unknown keys, which are ignored: {', '.join(unknown_keys)}. Its keys are "
+        f"holdfast_api has unknown keys: {', '.join(unknown_keys)}. Nothing was changed. Its keys are "
         f"{', '.join(API_KEYS)}. Set other options in the task, or in module_defaults for group/holdfast.raft.raft"
     )
 

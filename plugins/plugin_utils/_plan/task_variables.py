@@ -14,10 +14,10 @@ from ansible.parsing.dataloader import DataLoader
 from ansible.utils.vars import load_extra_vars
 
 from ...module_utils._base.errors import RaftError
-from .inventory.extra_vars import refusal_of
+from .inventory.extra_vars import refusal, refusal_of
 from .inventory.invocation import read_invocation
 from .inventory.templates import check_templates
-from .inventory.unknown import ignored_variable_warnings
+from .inventory.unknown import foreign_variable_warnings, host_errors
 from .inventory.unseen import UnseenVariables, import_warnings
 from .inventory.values import Variables
 from .run_inputs import RunInputs
@@ -36,11 +36,16 @@ class TaskVariables:
     def check(self, inputs: RunInputs, names: t.Collection[str]) -> None:
         """Warn about ignored variables.
 
-        Raise RaftError if one is invalid, or if one in `names` cannot be templated for a host of the play.
+        Raise RaftError if one is misspelt or invalid, or if one in `names` cannot be templated for a host of the play.
         """
         run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
-        if refusal := refusal_of(run_variables):
-            raise RaftError(refusal)
+        if error := refusal_of(run_variables):
+            raise RaftError(error)
+        # The run also reads the variables of hosts that are not in its play.
+        hosts = [*inputs.groups[inputs.group], *inputs.leavers, *inputs.groups.get(inputs.old_group, ())]
+        for host, variables in self._of_hosts(hosts):
+            if error := refusal(host_errors(variables)):
+                raise RaftError(f"the variables of the host {host}: {error}")
         for warning in import_warnings(self.import_variables):
             self.warn(warning)
         # A direct call has no playbook of the user's, but a site.yml in the working directory would get these
@@ -50,7 +55,7 @@ class TaskVariables:
             self.warn(warning)
 
         for host, variables in self._of_hosts(inputs.play_hosts):
-            for warning in ignored_variable_warnings(variables):
+            for warning in foreign_variable_warnings(variables):
                 self.warn(warning)
             check_templates(self.templar, host, variables, names)
 

@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.action.api_action import ActionMo
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import exposed_keys_warning
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     API_OPTIONS,
-    ignored_api_warning,
+    api_error,
     with_api_defaults,
     with_first_server,
 )
@@ -102,16 +102,16 @@ def test_bootstrap_takes_the_first_address_unless_it_has_one(
         (None, ""),
         (False, ""),
         ({**API, "proxy": "", "tls_server_name": ""}, ""),
-        ({**API, "tokn": "SECRET", "validate_certs": False}, "ignored: tokn, validate_certs."),
-        ({"token:SECRET": None}, "ignored: token:..."),
+        ({**API, "tokn": "SECRET", "validate_certs": False}, "keys: tokn, validate_certs."),
+        ({"token:SECRET": None}, "keys: token:..."),
         ("token=SECRET", "not a dictionary"),
     ],
 )
-def test_what_holdfast_api_ignores_gets_a_warning(api: object, expected: str) -> None:
-    warning = ignored_api_warning(api)
-    assert bool(warning) == bool(expected)
-    assert expected in warning
-    assert "SECRET" not in warning
+def test_what_holdfast_api_would_ignore_is_refused(api: object, expected: str) -> None:
+    error = api_error(api)
+    assert bool(error) == bool(expected)
+    assert expected in error
+    assert "SECRET" not in error
 
 
 @pytest.mark.parametrize("source", SHARES)

@@ -46,9 +46,12 @@ class Schedule:
         if not isinstance(setting, dict):
             raise RaftError(f"it must be a dictionary such as {EXAMPLE}, or false")
         values = {name: value for name, value in setting.items() if value is not None}
-        for name in sorted(set(map(str, values)) - set(KEYS)):
+        for key in sorted(set(map(str, setting)) - set(KEYS)):
+            name = key.partition(":")[0]  # Without a space after the colon, the value is a part of the key.
             similar_keys = difflib.get_close_matches(name, KEYS, n=1)
-            if similar_keys:
+            if name != key:
+                hint = "put a space after its colon"
+            elif similar_keys:
                 hint = f"did you mean {similar_keys[0]}?"
             else:
                 hint = "its keys are " + ", ".join(KEYS)

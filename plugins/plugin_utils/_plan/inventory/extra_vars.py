@@ -17,6 +17,7 @@ import typing as t
 from ansible import context
 from ansible.parsing.splitter import parse_kv, split_args
 
+from .unknown import misspelling_errors
 from .variables import PREFIX, known, variable_errors
 
 ASSIGNMENT = re.compile(r"[A-Za-z_][\w.-]*=")
@@ -27,7 +28,12 @@ MAY_BE_SECRET = re.compile(r"_(token|url|command|seal|environment|config|join|sc
 
 def refusal_of(variables: t.Mapping[str, t.Any]) -> str:
     """Return the error for a run with a cut value or an invalid variable, or an empty string."""
-    causes = "; ".join(cut_value_errors() or variable_errors(variables))
+    return refusal(cut_value_errors() or [*misspelling_errors(variables), *variable_errors(variables)])
+
+
+def refusal(errors: t.Sequence[str]) -> str:
+    """Return one message for these errors of a run's variables, or an empty string if there are none."""
+    causes = "; ".join(errors)
     if not causes:
         return ""
     full_stop = "" if causes.endswith("?") else "."

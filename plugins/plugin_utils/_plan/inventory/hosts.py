@@ -20,6 +20,7 @@ from ....module_utils._base.address import Endpoint, endpoint, is_ip, listener, 
 from ....module_utils._base.ansible_yaml import is_template
 from ....module_utils._host.network.routes import is_loopback
 from .registered import Registered
+from .unknown import misspelling_errors
 from .values import Variables, absolute, flag, names
 from .variables import ROLE_ONLY, role_only_errors, variable_errors
 
@@ -45,7 +46,9 @@ class Member:
         `settings` is the result of `evaluate_settings`, if the caller has it already.
         """
         # The cluster_hosts lookup has already checked the extra variables, but it cannot see host variables.
-        if errors := variable_errors(evaluate_settings(values) if settings is None else settings):
+        if settings is None:
+            settings = evaluate_settings(values)
+        if errors := [*misspelling_errors(settings), *variable_errors(settings)]:
             raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}")
         node_id = _plain(host, values, "holdfast_node_id") or host
         if not node_id.strip() or _CONTROL_CHARACTERS.search(node_id) or len(node_id.encode()) > 255:

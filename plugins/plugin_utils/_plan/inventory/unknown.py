@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Warnings about variables that look like the collection's but have no effect, with the name that was probably meant.
+"""Errors for variables and keys that look like ours but would have no effect, with the name that was probably meant.
 
 No I/O.
 """
@@ -10,12 +10,15 @@ No I/O.
 from __future__ import annotations
 
 import difflib
+import functools
 import typing as t
 
+from . import server_keys
+from .values import Variables
 from .variables import PREFIX, ROLE_ONLY, known
 
-# Results that a job passes to the later jobs of a workflow, and the variables of awx/configure.yml.
-OTHER_PREFIXES = ("holdfast_result_", "holdfast_awx_")
+# Results that a job passes to later jobs, the variables of awx/configure.yml, and private names.
+OTHER_PREFIXES = ("holdfast_result_", "holdfast_awx_", "_")
 # The inventory plugin sets these together on each host.
 INVENTORY_FACTS = {
     "holdfast_role",
@@ -25,7 +28,7 @@ INVENTORY_FACTS = {
     "holdfast_sealed",
     "holdfast_version",
 }
-INTERNAL = {"holdfast_api", "holdfast_plan", "holdfast_state_dir", "holdfast_node_restart_pending"}
+INTERNAL = {"holdfast_plan", "holdfast_state_dir", "holdfast_node_restart_pending"}
 # Common guesses that do not resemble the right name.
 GUESSES = {
     "auto_unseal": "holdfast_seal",
@@ -44,38 +47,85 @@ GUESSES = {
 MIN_SIMILARITY = 0.75
 
 
+def misspelling_errors(variables: Variables) -> list[str]:
+    """Return an error for each unknown variable that resembles one of ours, and each misspelt key in one of ours."""
+    errors = []
+    for name in _unknown_names(variables):
+        if meant := suggestion(name):
+            errors.append(f"there is no variable {name}; did you mean {meant}?")
+    for name, tables in server_keys.KEYS.items():
+        if name in variables:
+            errors += _key_errors(name, variables[name], tables)
+    return errors
+
+
+def host_errors(variables: Variables) -> list[str]:
+    """Return the `misspelling_errors` of a host, and those that only all of its variables together can show."""
+    errors = misspelling_errors(variables)
+    if "holdfast_data_dir" in variables and "holdfast_service" not in variables:
+        errors.append("holdfast_data_dir works only with holdfast_service; did you mean holdfast_node_data_dir?")
+    return errors
+
+
+def foreign_variable_warnings(names: t.Collection[str]) -> list[str]:
+    """Return a warning for each variable that has our prefix, and resembles none of ours."""
+    return [
+        f"{name} is not a variable of holdfast.raft; see docs/variables.md. If it is your own, give it another prefix"
+        for name in _unknown_names(names)
+        if name.startswith(PREFIX) and not suggestion(name)
+    ]
+
+
+@functools.lru_cache(maxsize=None)
 def suggestion(name: str) -> str:
     """Return the variable that the unknown `name` probably stands for, or an empty string."""
     names = known() - INTERNAL
-    word = _word(name)
-    exact = [other for other in (f"{PREFIX}node_{word}", f"{PREFIX}{word}", f"{PREFIX}pki_{word}") if other in names]
-    if not exact and word in GUESSES:
-        return GUESSES[word]
-    # Without the prefixes, which would make all names look alike.
-    by_word = {_word(other): other for other in sorted(names)}
-    similar = [by_word[other] for other in difflib.get_close_matches(word, by_word, n=1, cutoff=MIN_SIMILARITY)]
-    candidates = exact or similar
+    lowercase = name.lower()
+    # The typing error may be in the prefix.
+    candidates = [other for other in sorted(names) if _is_typo(lowercase, other)]
+    if lowercase.startswith(PREFIX):
+        word = _word(lowercase)
+        exact = [other for part in ("node_", "", "pki_") if (other := f"{PREFIX}{part}{word}") in names]
+        if not exact and word in GUESSES:
+            return GUESSES[word]
+        # Without the prefixes, which would make all names look alike.
+        by_word = {_word(other): other for other in sorted(names - {"holdfast_api"})}
+        similar = [by_word[other] for other in difflib.get_close_matches(word, by_word, n=1, cutoff=MIN_SIMILARITY)]
+        candidates = candidates or exact or similar
     if not candidates:
         return ""
     replacement = ROLE_ONLY.get(candidates[0], "")
     return replacement if replacement in names else candidates[0]
 
 
-def ignored_variable_warnings(names: t.Iterable[str]) -> list[str]:
-    """Return a warning for each variable of a host that starts with holdfast_ and that the collection ignores."""
-    defined = {name for name in map(str, names) if name.startswith(PREFIX) and not name.startswith(OTHER_PREFIXES)}
+def _unknown_names(names: t.Iterable[str]) -> list[str]:
+    """Return the names that are not the collection's. Only those whose beginning could be our prefix are included."""
+    defined = {name for name in map(str, names) if not name.startswith(OTHER_PREFIXES)}
     facts = INVENTORY_FACTS if defined >= INVENTORY_FACTS else set()
-    warnings = []
-    for name in sorted(defined - known() - facts):
-        meant = suggestion(name)
-        if meant:
-            advice = f"did you mean {meant}?"
-        else:
-            advice = "see docs/variables.md. If it is your own, give it another prefix"
-        warnings.append(f"{name} is not a variable of holdfast.raft and is ignored; {advice}")
-    if "holdfast_data_dir" in defined and "holdfast_service" not in defined:
-        warnings.append("holdfast_data_dir is ignored without holdfast_service; did you mean holdfast_node_data_dir?")
-    return warnings
+    # One typing error leaves the beginning or the end of the prefix as it is.
+    return sorted(name for name in defined - known() - facts if "hol" in name.lower() or "ast_" in name.lower())
+
+
+def _key_errors(name: str, value: t.Any, tables: server_keys.Tables) -> t.Iterator[str]:
+    """Yield an error for each key that is one typing error away from a setting of the server."""
+    for path, table in tables.items():
+        settings = table.split()
+        for key in server_keys.keys_at(value, path):
+            similar = [setting for setting in settings if _is_typo(key.lower(), setting)]
+            if similar and key.lower() not in settings:
+                yield f"{name} has the unknown key {key}; did you mean {similar[0]}?"
+
+
+def _is_typo(name: str, other: str) -> bool:
+    """Return whether two names are at most one typing error apart."""
+    while name and other and name[0] == other[0]:
+        name = name[1:]
+        other = other[1:]
+    has_added_character = name[1:] == other
+    has_missing_character = name == other[1:]
+    has_wrong_character = name[1:] == other[1:]
+    has_swapped_neighbours = name[:2] == other[:2][::-1] and name[2:] == other[2:]
+    return has_added_character or has_missing_character or has_wrong_character or has_swapped_neighbours
 
 
 def _word(name: str) -> str:

@@ -526,25 +526,6 @@ ROLE_FLAGS = ("holdfast_node_become", "holdfast_node_create_user", "holdfast_nod
 CHECKED_LATER = ("holdfast_config",)  # The plan validates these, with a message that shows the right form.
 PLAIN = (str, int, float, list, dict)
 PREFIX = "holdfast_"
-# The variables of version 0.2.0, without the prefix. An older inventory may use a name like that of a later variable
-# for something else, so only a typing error in one of these is refused. This list never changes.
-NAMES_OF_0_2 = """
-    after_host allow_ephemeral api audit auto_join auto_join_port auto_join_scheme before_host ca_cert clean
-    cluster_name confirm environment extras finish_upgrade force group home leader_tls_servername leave_sealed
-    node_api_addr node_archive node_archive_cache node_audit node_backup_id node_become node_cluster_addr
-    node_cluster_listen_address node_cluster_name node_config_dir node_create_user node_data_dir node_extras node_group
-    node_ha_storage_settings node_id node_instance node_listen_address node_listener_settings node_log_dir
-    node_log_format node_log_level node_non_voter node_postgresql_table node_postgresql_url node_prefix node_python
-    node_remove_only node_restart node_retry_join node_run_dir node_seal node_seal_key_src node_service_environment
-    node_service_manager node_settings node_state node_storage node_storage_settings node_tls_ca_src node_tls_cert_src
-    node_tls_key_src node_tls_min_version node_user node_way_back partial pgp_keys pki pki_allow_ephemeral pki_api_addr
-    pki_ca_common_name pki_ca_rotation pki_ca_valid_days pki_client_names pki_dir pki_new_ca pki_new_keys
-    pki_renew_before_days pki_subject_alt_names pki_valid_days plan postgresql_controller_url postgresql_table
-    postgresql_url reboot reboot_timeout release remove restart restore_shares_file restore_timeout retry_join rotate
-    seal secret_shares secret_threshold secrets_dir service shares_command shares_file snapshot_dir snapshot_file
-    snapshot_keep state_dir status_fail storage take_over tls_cert tls_key token token_command token_file wait_timeout
-    wipe
-"""
 
 
 def known() -> set[str]:
@@ -572,8 +553,7 @@ def role_variables() -> tuple[str, ...]:
 def variable_errors(variables: t.Mapping[str, t.Any]) -> list[str]:
     """Return an error message for each invalid variable in `variables`.
 
-    Templates and empty values are skipped. An unknown name may be the user's own variable, so it is an error only if it
-    is one typing error away from one of version 0.2.0. unknown.py warns about the others.
+    Templates and empty values are skipped. unknown.py checks the names.
     """
     values = {}
     for name, value in variables.items():
@@ -581,11 +561,6 @@ def variable_errors(variables: t.Mapping[str, t.Any]) -> list[str]:
             values[name] = value
 
     errors = []
-    for name in sorted(set(values) - known()):
-        similar = [PREFIX + other for other in NAMES_OF_0_2.split() if _is_typo(name, PREFIX + other)]
-        if similar:
-            errors.append(f"there is no variable {name}; did you mean {min(similar)}?")
-
     settings = {**SETTINGS, **dict.fromkeys(ROLE_FLAGS, Setting("bool", ""))}
     for name, value in values.items():
         if name in settings and name not in CHECKED_LATER and _is_plain(value):
@@ -609,18 +584,6 @@ def _value_errors(name: str, value: t.Any, setting: Setting) -> list[str]:
 def role_only_errors(names: t.Iterable[str]) -> list[str]:
     """Return an error message for each name in `names` that works only with the roles, and not with the playbooks."""
     return [f"{name} is for the role alone, use {ROLE_ONLY[name]}" for name in sorted(names) if name in ROLE_ONLY]
-
-
-def _is_typo(name: str, other: str) -> bool:
-    """Return whether two different names are one typing error apart."""
-    while name and other and name[0] == other[0]:
-        name = name[1:]
-        other = other[1:]
-    has_added_character = name[1:] == other
-    has_missing_character = name == other[1:]
-    has_wrong_character = name[1:] == other[1:]
-    has_swapped_neighbours = name[:2] == other[:2][::-1] and name[2:] == other[2:]
-    return has_added_character or has_missing_character or has_wrong_character or has_swapped_neighbours
 
 
 def _is_plain(value: t.Any) -> bool:

@@ -28,12 +28,12 @@ from ...._actions.host_python import explain_old_python
 from ...._actions.release import download
 from ...._actions.release.package import INSTALLER, SUPERVISOR, Package
 from ...._plan.inventory.cache import prepare_cache
-from ...._plan.inventory.extra_vars import cut_value_errors
+from ...._plan.inventory.extra_vars import cut_value_errors, refusal
 from ...._plan.inventory.hosts import api_address
 from ...._plan.inventory.local import HostsWithLocalDefaults, port_variable
 from ...._plan.inventory.overrides import overridden_checks, override_error
 from ...._plan.inventory.templates import check_templates
-from ...._plan.inventory.unknown import ignored_variable_warnings
+from ...._plan.inventory.unknown import foreign_variable_warnings, host_errors
 from ...._plan.inventory.values import RunVariables
 from ...._plan.modules import ANONYMOUS
 from ...status.leaders import STATUS_TIMEOUT_S
@@ -102,9 +102,9 @@ class NodeTask:
     def check_role_variables(self, options: Values) -> None:
         """Validate the variables of a user's play that calls the role. The collection's playbooks do that earlier."""
         if forecast.is_users_play(self.task_vars):
-            if errors := cut_value_errors():
-                raise RaftError(f"{'; '.join(errors)}. Nothing was changed")
-            for warning in ignored_variable_warnings(self.task_vars):
+            if error := refusal(cut_value_errors() or host_errors(self.task_vars)):
+                raise RaftError(error)
+            for warning in foreign_variable_warnings(self.task_vars):
                 self.warn(warning)
             if options["state"] == "present" and "holdfast_plan" not in self.task_vars:
                 check_templates(self.templar, self.task_vars["inventory_hostname"], self.task_vars, BUILD.all_variables)

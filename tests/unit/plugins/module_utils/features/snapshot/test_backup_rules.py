@@ -43,6 +43,7 @@ def test_valid_schedules(given: object, expected: Schedule) -> None:
         ({"to": "s3://key:s3cret@bucket"}, "is a URL"),
         ({"to": ":s3,secret_access_key=s3cret:bucket"}, "process list"),
         ({"to": "/a", "evry": "1h"}, "did you mean every"),
+        ({"to": "/a", "keep:48": None}, "put a space after its colon"),
         ({"to": "/a", "every": 24}, "needs a unit"),
         ({"to": "/a", "every": "9s"}, "at least 10s"),
         ({"to": "/a", "every": "hourly"}, "not a duration"),

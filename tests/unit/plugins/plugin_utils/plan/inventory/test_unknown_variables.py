@@ -1,18 +1,23 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the warnings about variables that the collection ignores."""
+"""Tests of the refusal of misspelt variables and keys."""
 
 from __future__ import annotations
 
+import random
 import re
+import string
 
 import pytest
 from framework import ROOT
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import server_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unknown import (
     GUESSES,
-    ignored_variable_warnings,
+    INTERNAL,
+    foreign_variable_warnings,
+    host_errors,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known, variable_errors
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known
 
 
 @pytest.mark.parametrize(
@@ -31,41 +36,91 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.vari
         ("holdfast_version", "holdfast_release"),
         ("holdfast_data_dir", "holdfast_node_data_dir"),
         ("holdfast_local_dirs", "holdfast_local_dir"),
+        ("holdfast_item_to", "holdfast_items_to"),
+        ("holdfast_restore_form", "holdfast_restore_from"),
+        ("holdfast_sael", "holdfast_seal"),
+        ("holdfast_apii", "holdfast_api"),
+        ("holdfst_items_to", "holdfast_items_to"),
+        ("Holdfast_Items_To", "holdfast_items_to"),
     ],
 )
-def test_a_guess_gets_a_warning_with_the_right_name_and_no_error(name: str, meant: str) -> None:
-    (warning,) = ignored_variable_warnings([name, "ansible_host"])
-    assert warning.startswith(name)
-    assert f"did you mean {meant}" in warning
-    assert variable_errors({name: "x"}) == []
+def test_a_name_like_one_of_ours_is_refused_with_the_right_name(name: str, meant: str) -> None:
+    (error,) = host_errors({name: "", "ansible_host": "n1"})
+    assert name in error
+    assert f"did you mean {meant}" in error
+    assert foreign_variable_warnings([name]) == []
 
 
-def test_a_name_that_resembles_nothing_gets_no_suggestion() -> None:
-    (warning,) = ignored_variable_warnings(["holdfast_color"])
+def test_one_typing_error_in_any_variable_is_refused() -> None:
+    generator = random.Random(1)
+    names = known()
+    for name in sorted(names - INTERNAL):
+        for _attempt in range(4):
+            at = generator.randrange(len(name) - 1)
+            letter = generator.choice(string.ascii_lowercase)
+            for ending in (name[at + 1 :], letter + name[at:], name[at + 1] + name[at] + name[at + 2 :]):
+                misspelt = name[:at] + ending
+                assert misspelt in names or host_errors({misspelt: "x"}), misspelt
+
+
+@pytest.mark.parametrize("name", ["holdfast_color", "holdfast_team", "holdfast_ticket_url", "holdfast_app_database"])
+def test_a_name_that_resembles_nothing_is_accepted(name: str) -> None:
+    assert host_errors({name: "x", "threshold": 1, "last_seal": 2}) == []
+    (warning,) = foreign_variable_warnings([name, "threshold"])
     assert "If it is your own, give it another prefix" in warning
 
 
-@pytest.mark.parametrize("name", ["holdfast_sael", "holdfast_seall", "holdfast_sel", "holdfast_seel"])
-def test_a_single_typing_error_is_still_refused(name: str) -> None:
-    assert variable_errors({name: "x"}) == [f"there is no variable {name}; did you mean holdfast_seal?"]
+@pytest.mark.parametrize(
+    ("name", "value", "meant"),
+    [
+        ("holdfast_seal", {"statik": {}}, "static"),
+        ("holdfast_seal", {"static": {"curent_key": "planted"}}, "current_key"),
+        ("holdfast_audit", [{"type": "file", "options": {"hmac_acessor": "planted"}}], "hmac_accessor"),
+        ("holdfast_node_settings", {"max_lease_tll": "planted"}, "max_lease_ttl"),
+        ("holdfast_node_settings", {"user_lockout": {"all": {"lockout_treshold": 3}}}, "lockout_threshold"),
+        ("holdfast_node_listener_settings", {"telemetry": {"disalow_metrics": True}}, "disallow_metrics"),
+        ("holdfast_node_storage_settings", {"max_entry_szie": 1}, "max_entry_size"),
+    ],
+)
+def test_a_misspelt_setting_of_the_server_is_refused(name: str, value: object, meant: str) -> None:
+    (error,) = host_errors({name: value})
+    assert error.startswith(name)
+    assert error.endswith(f"did you mean {meant}?")
+    assert "planted" not in error
 
 
-def test_the_collections_own_variables_get_no_warning() -> None:
+def test_settings_of_other_products_are_accepted() -> None:
+    variables = {
+        "holdfast_seal": {"pkcs11": {"pin": "1", "key_id": "a", "token_label": "b"}, "static": None},
+        "holdfast_node_settings": {"log_file": "/a", "UI": True, "telemetry": {"statsd_address": "a"}},
+        "holdfast_audit": "{{ devices }}",
+    }
+    assert host_errors(variables) == []
+
+
+def test_every_setting_of_our_server_is_checked() -> None:
+    reference = (ROOT / "docs/generated/server.md").read_text()
+    settings = reference.partition("### Top level")[2].partition("### Unsupported settings")[0]
+    settings = re.sub(r"(?s)### `retry_join`.*?###", "###", settings)  # The role refuses all unknown keys there.
+    documented = set(re.findall(r"(?m)^\| `(\w+)`", settings))
+    checked = {key for tables in server_keys.KEYS.values() for table in tables.values() for key in table.split()}
+    assert "max_lease_ttl" in documented
+    assert documented - checked == set()
+
+
+def test_the_collections_own_variables_are_accepted() -> None:
     facts = re.findall(r'(?m)^ {16}"(holdfast_\w+)":', (ROOT / "plugins" / "inventory" / "cluster.py").read_text())
     assert "holdfast_version" in facts
     playbooks = "".join(
         path.read_text() for place in ("playbooks", "roles", "awx") for path in (ROOT / place).rglob("*.yml")
     )
-    defined = re.findall(r"(?m)(?:register: |^ *)(holdfast_\w+)(?::|$)", playbooks)
+    defined = re.findall(r"(?m)(?:register: |^ *)(_?holdfast_\w+)(?::|$)", playbooks)
     assert {"holdfast_plan", "holdfast_result_snapshot"} <= set(defined)
-    assert ignored_variable_warnings({*known(), *facts, *defined} - {"holdfast_retired"}) == []
+    names = {*known(), *facts, *defined} - {"holdfast_retired"}
+    assert host_errors(dict.fromkeys(names)) == []
+    assert foreign_variable_warnings(names) == []
 
 
 def test_suggestions_and_the_reference_name_real_variables() -> None:
     common = (ROOT / "docs" / "variables.md").read_text().partition("## All variables")[0]
     assert set(re.findall(r"holdfast_\w+", " ".join([common, *GUESSES.values()]))) - known() == set()
-
-
-def test_a_name_near_a_variable_that_the_role_sets_is_not_refused() -> None:
-    """Version 0.4.0 did not have holdfast_node_restart_pending, and accepted this name."""
-    assert variable_errors({"holdfast_node_restarts_pending": "x"}) == []

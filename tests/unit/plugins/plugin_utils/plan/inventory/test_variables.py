@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests for playbook variables that are misspelt, have the wrong type or are undocumented."""
+"""Tests for playbook variables that have the wrong type or are undocumented."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.proxy import routes
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.extra_vars import refusal_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import (
     ROLE_ONLY,
     SETTINGS,
@@ -31,11 +32,6 @@ SOURCES = PLAYBOOKS + "".join(
 @pytest.mark.parametrize(
     ("given", "text"),
     [
-        (
-            {"holdfast_snapshot_fil": "a"},
-            "there is no variable holdfast_snapshot_fil; did you mean holdfast_snapshot_file?",
-        ),
-        ({"holdfast_node_log_lvel": "debug"}, "did you mean holdfast_node_log_level?"),
         ({"holdfast_wait_timeout": "soon"}, "holdfast_wait_timeout"),
         ({"holdfast_restart": "maybe"}, "holdfast_restart"),
         ({"holdfast_wait_timeout": "0"}, "holdfast_wait_timeout must be at least 1, not 0"),
@@ -100,7 +96,7 @@ def test_job_results_do_not_affect_later_jobs() -> None:
     for name in HANDED_ON:
         assert name not in known()
         assert name not in inventory
-        assert variable_errors({name: "https://10.0.0.1:8200"}) == []
+        assert refusal_of({name: "https://10.0.0.1:8200"}) == ""
     assert set(re.findall(r'(?:given|variables)\.\w+\("(holdfast_result_\w+)"', SOURCES)) == {
         "holdfast_result_snapshot"
     }
