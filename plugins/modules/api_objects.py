@@ -15,8 +15,7 @@ description:
     the other entries are written in their order. Nothing is deleted until they are all in place.
   - An object is written only if one of its declared fields differs. Different spellings of a value, such as V(20m) and
     V(1200), are equal.
-  - Fields that an entry does not declare are kept, except in KV secrets and in PKI and SSH roles. A warning names each
-    field that a write has reset.
+  - Fields that an entry does not declare are kept, except in KV secrets.
   - Servers ignore a misspelt field silently. The module refuses a field that resembles one in the path's help. It also
     reads the objects again after writing, and fails for an unknown field, or a limit that the server has ignored.
   - If the server renames, completes, masks or normalises a value, the module notes that in the secret
@@ -27,7 +26,8 @@ description:
   - A PKI mount's C(root/generate/internal) or C(intermediate/generate/internal) makes a CA once. The latter needs the
     field C(signed_by), which names another PKI mount or its C(MOUNT/issuer/NAME).
   - A path may begin with a namespace that exists or has an entry below C(sys/namespaces).
-  - The token needs permission to read every path, and to write those that differ.
+  - The token needs permission to read every path, and to write those that differ. With O(objects[].write_only), that
+    includes C(holdfast-config/record).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -48,16 +48,26 @@ options:
       data:
         description:
           - The fields that are compared with the server's. If one differs, all of them are written.
-          - They appear in the diff, except for those of KV secrets.
+          - They appear in the diff, except for those of KV secrets, and secrets such as C(role_id).
           - Below C(identity/entity/name) and C(identity/group/name), C(aliases) maps the path of an auth method to the
             name of an alias. C(member_entities) and C(member_groups) list the members of a group by name.
           - An identity template may name an auth method by its path, as in C(identity.entity.aliases.auth/oidc.name).
         type: dict
       write_only:
         description:
-          - Fields that are secret, or that the server does not return. They are never compared or shown.
-          - They are sent whenever the object is written. See O(resend).
+          - Fields that are secret, or that the server does not return. They are never shown.
+          - A value is sent when it has changed, and otherwise only if a write of the object would lose it. To notice
+            changes, the module keeps salted, slow hashes in C(holdfast-config/record).
+          - The first run with an existing object only stores those hashes, unless another of its entries has some.
+          - In a KV secret, and in an entry that generates a key, they work like O(objects[].create_only).
         type: dict
+      create_only:
+        description:
+          - Fields that are sent only to create the object, such as an initial password or a generated value. They are
+            never compared or shown.
+          - A later write that would lose one of them is refused.
+        type: dict
+        version_added: 0.10.0
       state:
         description: Whether the object should exist. Removing a mount needs O(allow_unmount).
         type: str
@@ -73,7 +83,7 @@ options:
     default: []
   resend:
     description:
-      - The paths of entries to write even if their fields match. Use it to change a password.
+      - The paths of entries to write with all their fields, even if nothing has changed.
       - An entry that generates a key, such as one with C(generate_signing_key), replaces an existing key only if it is
         named here.
     type: list
@@ -184,9 +194,6 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     finally:
         for warning in job.warnings:
             module_base.warn(module, warning)
-    for change in changes:
-        if module.check_mode and change.reset:
-            module_base.warn(module, change.reset_warning("would reset"))
     result = outcome(changes if module.check_mode else job.done)
     verb = "would be " if module.check_mode else ""
     counts = [f"{len(result[action])} {verb}{action}" for action in ("written", "deleted") if result[action]]
@@ -206,6 +213,7 @@ def main() -> None:
                 "path": {"type": "str", "required": True},
                 "data": {"type": "dict"},
                 "write_only": {"type": "dict"},  # Masking by value would show where else a password occurs.
+                "create_only": {"type": "dict"},
                 "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
             },
         },

@@ -7,7 +7,6 @@ They use one real server.
 from __future__ import annotations
 
 import json
-import re
 import time
 
 import pytest
@@ -99,12 +98,6 @@ def test_declared_keys_are_generated_once(server):
     assert apply(server, other, resend=[GENERATE])["changed"]
     assert not apply(server, other)["changed"]
     assert server.call("pki/config/issuers", "GET")["default"] == first
-
-
-def test_a_write_names_the_role_fields_that_it_resets(server, said):
-    settles(server, entry("pki/roles/web", allowed_domains="example.com", allow_subdomains=True, max_ttl="1h"))
-    settles(server, entry("ssh/roles/ops", key_type="ca", allow_user_certificates=True, allowed_users="ann,bob"))
-    assert re.findall(r"has reset (.*?)\.", " ".join(said)) == ["allow_ip_sans (was false)", "ttl (was 1800)"]
 
 
 def test_an_export_keeps_settings_that_were_turned_off(server, tmp_path):

@@ -236,6 +236,8 @@ def test_only_named_entries_are_sent_again_and_no_password_shows(server: SingleS
         ]
 
     assert "***" not in json.dumps(settles(server, entry("sys/auth/named", type="userpass"), *users("ann")))
+    settles(server, *users(PASSWORD))
+    server.call("auth/named/users/ann/password", password="her-own-password")
     assert apply(server, *users(PASSWORD), resend=["/auth/named/users/ann"])["written"] == ["auth/named/users/ann"]
     assert login(server, "named", PASSWORD)
     with pytest.raises(ModuleFailed, match=r"cannot be sent again.*did you mean auth/named/users/ann"):

@@ -23,6 +23,9 @@ CHANGES = {
     "pki/config/urls": {"issuing_certificates": ["https://ca.example/other"]},
     "pki/config/crl": {"expiry": "50h"},
     "pki/config/auto-tidy": {"interval_duration": 7200},
+    "pki/roles/web": {"ttl": 60},
+    "ssh/roles/user": {"ttl": 60},
+    "ssh/roles/otp": {"default_user": "y"},
     "transit/keys/aes/config": {"auto_rotate_period": 7200},
     "transit/keys/ed/config": {"deletion_allowed": True},
     "transit/keys/ec/config": {"deletion_allowed": True},
@@ -63,10 +66,39 @@ CHANGES = {
     "sys/config/auditing/request-headers/X-Request-Id": {"hmac": False},
 }
 ACTIONS_AND_KEYS = ("pki/root/", "pki/issue/", "transit/keys/aes/rotate", "ssh/config/ca", "totp/keys/")
-RESET_ROLES = {
-    "pki/roles/web": ({"ttl": 60}, ["allow_subdomains", "allowed_domains", "key_type", "ou"]),
-    "ssh/roles/user": ({"key_type": "ca", "allow_user_certificates": True, "ttl": 60}, ["allowed_users"]),
-    "ssh/roles/otp": ({"key_type": "otp", "default_user": "y"}, ["cidr_list", "port"]),
+# Roles in which a field of each kind differs from its default, also by being empty.
+STRICT_ROLES = {
+    "pki/roles/strict": {
+        **dict.fromkeys(("allow_ip_sans", "allow_localhost", "allow_wildcard_certificates", "client_flag"), False),
+        **dict.fromkeys(("server_flag", "use_csr_sans", "use_csr_common_name", "require_cn"), False),
+        "allowed_domains": ["example.com"],
+        "allowed_uri_sans": ["spiffe://example/*"],
+        "allowed_other_sans": ["1.3.6.1.4.1.311.20.2.3;utf8:a"],
+        "cn_validations": ["hostname"],
+        "ext_key_usage": ["CodeSigning"],
+        "issuer_ref": "root",
+        "key_bits": 3072,
+        "key_usage": [],
+        "max_ttl": 7200,
+        "no_store": True,
+        "not_before_duration": 0,
+        "policy_identifiers": ["1.2.3.4"],
+        "signature_bits": 384,
+        "ttl": 3600,
+    },
+    "ssh/roles/strict": {
+        "algorithm_signer": "rsa-sha2-512",
+        "allow_user_certificates": True,
+        "allowed_critical_options": "force-command",
+        "allowed_user_key_lengths": {"rsa": [4096], "ed25519": [0]},
+        "allowed_users": "a,b",
+        "default_critical_options": {"force-command": "true"},
+        "default_extensions": {"permit-pty": ""},
+        "key_type": "ca",
+        "max_ttl": 7200,
+        "not_before_duration": 0,
+        "ttl": 3600,
+    },
 }
 
 
@@ -105,7 +137,7 @@ def test_one_field_of_every_object_changes_alone(server, filled, warnings):
         server.call(f"identity/mfa/method/totp/{method}", method_name="phone", issuer="example", digits=8)
         changes[f"identity/mfa/method/totp/{method}"] = {"period": 60}
     for path in filled:
-        assert path.startswith((*ACTIONS_AND_KEYS, *RESET_ROLES)) or any(name.startswith(path) for name in changes)
+        assert path.startswith(ACTIONS_AND_KEYS) or any(name.startswith(path) for name in changes)
     expected = {path: stored(server, path) | data for path, data in changes.items()}
 
     result = settles(server, *(entry(path, **data) for path, data in changes.items()))
@@ -116,17 +148,52 @@ def test_one_field_of_every_object_changes_alone(server, filled, warnings):
         actual = stored(server, path)
         differences += [(path, name, actual.get(name)) for name in fields if (fields[name] or None) != actual.get(name)]
     assert differences == []
-    assert [text for text in warnings if "reset" in text or "Endpoint" in text or "no effect" in text] == []
+    assert [text for text in warnings if "dropped" in text or "Endpoint" in text or "no effect" in text] == []
 
 
-def test_the_reset_of_a_role_is_predicted_and_shown(server, filled, warnings):
-    for path in RESET_ROLES.keys() & set(filled):
-        data, names = RESET_ROLES[path]
-        for check, verb in ((True, "would reset"), (False, "has reset")):
-            (diff,) = apply(server, entry(path, **data), check=check)["diff"]
-            reset = [line.partition(":")[0] for line in diff["after"].splitlines() if line.endswith("(reset)")]
-            assert [name for name in reset if not name.endswith("_bits")] == names
-            assert f"{verb} {names[0]} (was " in warnings[-1]
+@pytest.mark.parametrize("path", STRICT_ROLES)
+def test_a_role_keeps_its_limits_at_every_moment(server, path, warnings, monkeypatch):
+    server.call(path, **STRICT_ROLES[path])
+    expected = stored(server, path) | {"max_ttl": 5400}
+    states = []
+    send = requests.Session.request
+
+    def request(session, method, url, **options):
+        response = send(session, method, url, **options)
+        if method == "PUT" and url.endswith(path):
+            states.append(stored(server, path))
+        return response
+
+    monkeypatch.setattr(requests.Session, "request", request)
+    settles(server, entry(path, max_ttl=5400))
+    assert states == [expected]
+    with pytest.raises(ModuleFailed, match="If one of them conflicts with the entry, declare its new value too"):
+        apply(server, entry(path, ttl=9000))
+    token = limited_token(server, path, allowed_parameters={"ttl": [], "key_type": []})
+    with pytest.raises(ModuleFailed, match="Allow this token to send them"):
+        apply(server, entry(path, ttl=60), token=token)
+    assert stored(server, path) == expected
+    assert warnings == []
+
+
+def test_a_role_keeps_its_limits_with_another_type_of_key(server, warnings):
+    path = "pki/roles/changing"
+    server.call(path, **STRICT_ROLES["pki/roles/strict"])
+    before = stored(server, path)
+    for key_type in ("ec", "ed25519", "any", "rsa"):
+        settles(server, entry(path, key_type=key_type))
+        differing = {name for name, value in stored(server, path).items() if value != before[name]}
+        assert differing <= {"key_type", "key_bits", "signature_bits"}
+    assert warnings == []
+
+
+def test_a_run_fails_if_a_field_that_it_may_not_send_is_lost(server):
+    path = "pki/issuer/default"
+    server.call(path, issuer_name="root", leaf_not_after_behavior="truncate")
+    token = limited_token(server, path, denied_parameters={"leaf_not_after_behavior": []})
+    with pytest.raises(ModuleFailed, match=r'has reset leaf_not_after_behavior \(was "truncate"\)') as failure:
+        apply(server, entry(path, ocsp_servers=["https://ca.example/ocsp"]), token=token)
+    assert "leaf_not_after_behavior: (reset)" in failure.value.result["diff"][0]["after"]
 
 
 def limited_token(server, path, **limit):
@@ -197,40 +264,32 @@ def provider():
         yield stub.url
 
 
-def test_a_field_that_excludes_a_declared_one_is_named(server, warnings, provider):
+def test_a_field_that_excludes_a_declared_one_must_be_declared(server, warnings, provider):
     server.call("sys/auth/switched", type="jwt")
     path = "auth/switched/config"
     server.call(path, jwks_url=provider, bound_issuer="kept")
-    result = settles(server, entry(path, jwt_validation_pubkeys=[server.read("pki/cert/ca")["certificate"]]))
+    keys = [server.read("pki/cert/ca")["certificate"]]
+    with pytest.raises(ModuleFailed, match=r"jwks_url.*declare its new value too"):
+        apply(server, entry(path, jwt_validation_pubkeys=keys))
+    settles(server, entry(path, jwt_validation_pubkeys=keys, jwks_url=""))
     assert server.read(path)["bound_issuer"] == "kept"
-    assert "jwks_url: (reset)" in result["diff"][0]["after"]
-    assert f'has reset jwks_url (was "{provider}").' in warnings[-1]
+    assert warnings == []
 
 
-def test_single_sign_on_is_not_switched_off_unnoticed(server, warnings, provider):
-    path = "auth/sso/config"
-    server.call(path, oidc_discovery_url=provider, oidc_client_id="a", oidc_client_secret=PASSWORD)
-    with pytest.raises(ModuleFailed, match="oidc_client_secret cannot be read"):
-        apply(server, entry(path, default_role="r"))
-    settles(server, entry(path, {"oidc_client_secret": PASSWORD}, default_role="r"))
-    settles(server, entry(path, oidc_discovery_url=provider, bound_issuer="b"))
-    assert 'oidc_client_secret (was "(hidden)").' in warnings[-1]
-
-
-def test_a_declared_client_id_does_not_erase_its_secret_unnoticed(server, warnings, provider):
+@pytest.mark.parametrize("names", [[], ["oidc_discovery_url"], ["oidc_discovery_url", "oidc_client_id"]])
+def test_single_sign_on_does_not_lose_its_secret(server, warnings, provider, names):
     path = "auth/sso/config"
     client = {"oidc_discovery_url": provider, "oidc_client_id": "a"}
     server.call(path, **client, oidc_client_secret=PASSWORD, bound_issuer="kept")
-    with pytest.raises(ModuleFailed, match="oidc_client_secret cannot be read"):
-        apply(server, entry(path, oidc_client_id="a", default_role="r"))
-    if server.program != HOLDFAST:  # The others have no client without a secret.
-        return
-    result = settles(server, entry(path, **client, default_role="r"))
-    assert "oidc_client_secret: (reset)" in result["diff"][0]["after"]
-    assert "has reset oidc_client_secret" in warnings[-1]
+    data = {name: client[name] for name in names}
+    for check in (True, False):
+        with pytest.raises(ModuleFailed, match=r"Nothing was configured.*oidc_client_secret cannot be read"):
+            apply(server, entry(path, **data, default_role="r"), check=check)
+    settles(server, entry(path, {"oidc_client_secret": PASSWORD}, **data, default_role="r"))
     assert server.read(path)["bound_issuer"] == "kept"
-    warnings.clear()
-    settles(server, entry(path, {"oidc_client_secret": ""}, **client, default_role="other"))
+    if server.program == HOLDFAST:  # The others have no client without a secret.
+        settles(server, entry(path, {"oidc_client_secret": ""}, **data, default_role="other"))
+    settles(server, entry(path, oidc_client_id=""))
     assert warnings == []
 
 
@@ -256,8 +315,11 @@ def test_stored_fields_do_not_complete_an_entry_that_would_erase_a_secret(server
         apply(server, entry(path, issuer="other"))
     settles(server, entry(path, secret, issuer="other"))
     assert stored(server, path) == before | {"issuer": "other"}
-    settles(server, entry(path, kubernetes_host="https://127.0.0.1:2", kubernetes_ca_cert=certificate))
-    assert "has reset token_reviewer_jwt (was" in warnings[-1]
+    with pytest.raises(ModuleFailed, match="token_reviewer_jwt cannot be read"):
+        apply(server, entry(path, kubernetes_host="https://127.0.0.1:2", kubernetes_ca_cert=certificate))
+    settles(server, entry(path, {"token_reviewer_jwt": ""}))
+    assert not server.read(path)["token_reviewer_jwt_set"]
+    assert warnings == []
 
 
 def test_an_object_that_is_in_place_is_read_once(server, monkeypatch):

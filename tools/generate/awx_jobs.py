@@ -149,7 +149,7 @@ CONFIGURATION = (
     Question(
         "holdfast_config_resend",
         "Send write-only values again",
-        "For example, changed passwords.",
+        "Also unchanged ones. This resets passwords that users have changed.",
         choices=("false", "true"),
     ),
     Question("holdfast_config_resend_only", "Entries to send again", "Their paths, with commas."),

@@ -16,6 +16,7 @@ from tools.checkout import ROOT, collections_path
 
 sys.path.insert(0, str(collections_path()))
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.mount_types import SAME_TYPE
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import tables, target
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
@@ -36,8 +37,8 @@ FOOTER = "}\nFIELDS = {route: names.split() for route, names in _NAMES.items()}\
 
 def fields(reader: Reader) -> dict[str, list[str]]:
     """Return the fields of the routes that the check reads."""
-    engines = [name for name in tables.ENGINES if name not in ("identity", *tables.SAME_TYPE)]
-    methods = [f"auth/{name}" for name in tables.AUTH_METHODS if name not in tables.SAME_TYPE]
+    engines = [name for name in tables.ENGINES if name not in ("identity", *SAME_TYPE)]
+    methods = [f"auth/{name}" for name in tables.AUTH_METHODS if name not in SAME_TYPE]
     system = [f"system/{listing.entry}" for listing in tables.ENGINES["system"]]
     declared = target.declared(reader, [*engines, *methods])
     return {route: names for route, names in declared.items() if route in system or not route.startswith("system/")}

@@ -27,6 +27,6 @@ holdfast_config:
       token_policies: [web]
       token_ttl: 1h
   - path: secret/data/web/database
-    write_only:
+    create_only:
       data:
         password: change-me

@@ -10,7 +10,7 @@ import dataclasses
 import json
 import typing as t
 
-from . import passwords
+from . import passwords, secret_fields
 from .entries import Entry, Fields
 
 HIDDEN = "(hidden)"
@@ -23,9 +23,10 @@ EXCERPT_CHARACTERS = 200
 class Change:
     """An entry with the state of its object.
 
-    `actual` holds the object's fields, or None if it does not exist. `fields` names the declared fields that differ. If
-    `secret` is true, no value of the object may be shown. `reset` has the earlier values of the undeclared fields that
-    the write does not keep. `fixed` has the actual values that differ, but that only a new key could change.
+    `actual` holds the object's fields, or None if it does not exist. `fields` names the fields of `data` that differ,
+    and `unsent` those of `write_only` whose values the object lacks. If `secret` is true, no value of the object may be
+    shown, and otherwise none of those in `hidden`. `reset` has the earlier values of the undeclared fields that the
+    write has not kept. `fixed` has the actual values that differ, but that only a new key could change.
     """
 
     entry: Entry
@@ -34,18 +35,30 @@ class Change:
     secret: bool = False
     reset: Fields = dataclasses.field(default_factory=dict, repr=False)
     fixed: Fields = dataclasses.field(default_factory=dict, repr=False)
+    hidden: t.Collection[str] = ()
+    unsent: t.Collection[str] = ()
 
     @property
     def is_due(self) -> bool:
         """Return whether the object differs from its entry."""
         if not self.entry.present:
             return self.actual is not None
-        return self.actual is None or bool(self.fields)
+        return self.actual is None or bool(self.fields) or bool(self.unsent)
 
-    def reset_warning(self, verb: str) -> str:
-        """Return the warning that the write "has reset" or "would reset" undeclared fields."""
-        earlier = ", ".join(f"{name} (was {excerpt(value)})" for name, value in self.reset.items())
-        return f"{self.entry.path}: the write {verb} {earlier}. Declare the fields that you want to keep"
+    def hides(self, name: str) -> bool:
+        """Return whether neither the declared nor the stored value of a field may be shown."""
+        if self.secret or name in self.hidden:
+            return True
+        values = (self.entry.data.get(name), (self.actual or {}).get(name))
+        return any(secret_fields.has_secret(name, value) for value in values)
+
+    def stored_excerpt(self, name: str) -> str:
+        """Return the beginning of a stored value, for a message."""
+        return HIDDEN if self.hides(name) else excerpt((self.actual or {}).get(name))
+
+    def reset_fields(self) -> str:
+        """Return the fields that the write has reset, with their earlier values."""
+        return ", ".join(f"{name} (was {excerpt(value)})" for name, value in self.reset.items())
 
     def fixed_differences(self) -> str:
         """Return the sentence that says in what a generated key differs from its entry."""
@@ -55,7 +68,7 @@ class Change:
     def diff(self) -> dict[str, str]:
         """Return the change in Ansible's diff format.
 
-        It shows only the declared fields that differ and those that are reset, and no write-only value.
+        It shows only the declared fields that differ and those that are reset, and no secret.
         """
         entry = self.entry
         actual = self.actual or {}
@@ -64,10 +77,10 @@ class Change:
         after = {}
         for name in names:
             if name in actual:
-                before[name] = HIDDEN if self.secret else actual[name]
+                before[name] = HIDDEN if self.hides(name) else actual[name]
             if entry.present:
-                after[name] = HIDDEN_NEW if self.secret else entry.data[name]
-        after.update(dict.fromkeys(entry.write_only, HIDDEN_NEW))
+                after[name] = HIDDEN_NEW if self.hides(name) else entry.data[name]
+        after.update(dict.fromkeys(entry.uncompared, HIDDEN_NEW))
         before.update(self.reset)
         after.update(dict.fromkeys(self.reset, RESET))
         old_state = "absent" if self.actual is None else "present"
@@ -82,7 +95,7 @@ class Change:
 
 def excerpt(value: t.Any) -> str:
     """Return the beginning of a value, for a message."""
-    return json.dumps(value)[:EXCERPT_CHARACTERS]
+    return passwords.replaced(json.dumps(value), HIDDEN)[:EXCERPT_CHARACTERS]
 
 
 def _lines(state: str, fields: Fields) -> str:

@@ -14,40 +14,30 @@ import typing as t
 
 from ..._base.errors import RaftError
 from ..._base.policy_tokens import tokens
-from . import passwords
+from . import passwords, secret_fields
 
 Fields = t.Mapping[str, t.Any]
 
-KEYS = ("path", "data", "write_only", "state")
+KEYS = ("path", "data", "write_only", "create_only", "state")
 POLICIES = "sys/policies/acl"
 # Other spellings of a path, each with the one that is used instead.
 ALIASES = ((r"^v1/", ""), (r"^sys/mounts/auth/", "sys/auth/"), (r"^sys/policy(?=/|$)", POLICIES))
 MOUNT = re.compile(r"sys/(?:mounts|auth)/.+")
-# Fields that no server returns. In `data`, they would appear in the diff before the run fails.
-SECRET_FIELDS = (
-    "password",
-    "password_hash",
-    "bindpass",
-    "secret_key",
-    "client_secret",
-    "oidc_client_secret",
-    "token_reviewer_jwt",
-    "private_key",
-    "pem_bundle",
-)
 
 
 @dataclasses.dataclass(frozen=True)
 class Entry:
     """One object of the API.
 
-    The fields in `data` are compared with the server's. Those in `write_only` are only sent.
+    The fields in `data` are compared with the server's. Those in `write_only` are sent when they have changed, and
+    those in `create_only` when the object is created.
     """
 
     path: str
     data: Fields = dataclasses.field(default_factory=dict, repr=False)
     write_only: Fields = dataclasses.field(default_factory=dict, repr=False)
     present: bool = True
+    create_only: Fields = dataclasses.field(default_factory=dict, repr=False)
 
     @property
     def is_mount(self) -> bool:
@@ -55,14 +45,22 @@ class Entry:
         return bool(MOUNT.fullmatch(self.path))
 
     @property
+    def uncompared(self) -> Fields:
+        """Return the fields that are neither compared with the server's nor shown."""
+        return merged(self.write_only, self.create_only)
+
+    @property
     def body(self) -> Fields:
-        """Return the body of the request that writes the object."""
-        return merged(self.data, self.write_only)
+        """Return the body of the request that creates the object."""
+        return merged(self.data, self.uncompared)
 
     @property
     def secrets(self) -> list[str]:
-        """Return the texts that no message may repeat: the write-only values, and the passwords in addresses."""
-        secrets = list(texts_in(self.write_only))
+        """Return the texts that no message may repeat."""
+        secrets = list(texts_in(self.uncompared))
+        for name, value in self.data.items():
+            if secret_fields.has_secret(name, value):
+                secrets += texts_in(value)
         for text in texts_in(self.data):
             secrets += passwords.found_in(text)
         return secrets
@@ -73,6 +71,7 @@ class Entry:
             "path": self.path,
             "data": dict(self.data),
             "write_only": dict(self.write_only),
+            "create_only": dict(self.create_only),
             "state": "present" if self.present else "absent",
         }
 
@@ -150,7 +149,12 @@ def parse(raw_entries: t.Any) -> list[Entry]:
                     f"entries {first} and {number} have the same path, {entry.path}, and one is absent; remove the "
                     "other"
                 )
-            entry = Entry(entry.path, merged(other.data, entry.data), merged(other.write_only, entry.write_only))
+            entry = Entry(
+                entry.path,
+                data=merged(other.data, entry.data),
+                write_only=merged(other.write_only, entry.write_only),
+                create_only=merged(other.create_only, entry.create_only),
+            )
         entries[entry.path] = entry
     return list(entries.values())
 
@@ -172,6 +176,9 @@ def _entry(item: t.Any) -> Entry:
         return Entry(path, present=False)
     data = _fields(item, "data", path)
     write_only = _fields(item, "write_only", path)
+    create_only = _fields(item, "create_only", path)
+    if repeated := _shared_field(create_only, merged(data, write_only)):
+        raise RaftError(f"{repeated} of {path} is in create_only, and also in data or write_only; remove one")
     if secret := _secret_field(path, data):
         raise RaftError(
             f"{secret} of {path} is a secret that the server never returns; move it from data to write_only"
@@ -183,7 +190,17 @@ def _entry(item: t.Any) -> Entry:
         config = {name: value for name, value in data.items() if name not in outer}
         path = path[: -len("/tune")]
         data = {**outer, "config": config}
-    return Entry(path, data, write_only)
+    return Entry(path, data, write_only, create_only=create_only)
+
+
+def _shared_field(first: Fields, second: Fields) -> str:
+    """Return the name of a value that both mappings have, at any depth, or an empty string."""
+    for name in first.keys() & second.keys():
+        if not (isinstance(first[name], dict) and isinstance(second[name], dict)):
+            return str(name)
+        if nested := _shared_field(first[name], second[name]):
+            return f"{name}.{nested}"
+    return ""
 
 
 def _fields(item: Fields, key: str, path: str) -> Fields:
@@ -219,7 +236,7 @@ def _secret_field(path: str, data: Fields) -> str:
     A secrets engine may be KV, which returns every field.
     """
     if path.startswith("auth/"):
-        for name in SECRET_FIELDS:
+        for name in secret_fields.NEVER_RETURNED:
             if name in data:
                 return name
     return ""

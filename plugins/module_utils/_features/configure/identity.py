@@ -113,6 +113,14 @@ def compare(client: Client, entry: Entry, actual: Fields) -> Change:
     return Change(entry, stored, fields)
 
 
+def has_role_ids(change: Change, table: Table) -> bool:
+    """Return whether a declared or stored alias may be the role ID of an AppRole, which is a credential."""
+    if not kind_of(change.entry):
+        return False
+    alias_mounts = [*_aliases(change.entry), *((change.actual or {}).get(ALIASES) or ())]
+    return any(table.get(f"auth/{mount}/", {}).get("type") in ("approle", None) for mount in alias_mounts)
+
+
 def write(client: Client, entry: Entry, table: Table) -> None:
     """Write an entity or group with its members, and then its aliases."""
     body = dict(api_fields(entry).body)

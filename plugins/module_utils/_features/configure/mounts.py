@@ -9,11 +9,13 @@ Unlike other objects, they are enabled once and changed through `tune` afterward
 
 from __future__ import annotations
 
+import dataclasses
 import re
 import typing as t
 
 from ..._base import kv
 from ..._base.errors import Forbidden, RaftError, Refused
+from ..._base.mount_types import type_of
 from ..._http.client import Client
 from . import values
 from .change import Change
@@ -87,6 +89,16 @@ def containing(table: Table, path: str) -> str:
     return max((prefix for prefix in table if f"{path}/".startswith(prefix)), key=len, default="")
 
 
+def route_of(table: Table, path: str, routes: t.Collection[str]) -> str:
+    """Return the one of `routes` that stands for `path`, such as `auth/jwt/config` or `pki/roles/{}`, or ""."""
+    prefix = containing(table, path)
+    route = f"{type_of(prefix, table.get(prefix, {}))}/{path[len(prefix) :]}"
+    if route in routes:
+        return route
+    named_route = route.rpartition("/")[0] + "/{}"
+    return named_route if named_route in routes else ""
+
+
 def place_of_option(name: str) -> str:
     """Return where a setting belongs that has no effect among a mount's options, or "" for any other name."""
     for pattern, place in MISPLACED_OPTIONS:
@@ -134,8 +146,8 @@ def compare(entry: Entry, table: Table) -> Change:
     mount = table.get(prefix_of(entry))
     if not entry.present:
         return Change(entry, mount)
-    wanted = {name: value for name, value in _flat(declared(entry)).items() if name not in _flat(entry.write_only)}
-    flat_entry = Entry(entry.path, wanted, entry.write_only)
+    wanted = {name: value for name, value in _flat(declared(entry)).items() if name not in _flat(entry.uncompared)}
+    flat_entry = dataclasses.replace(entry, data=wanted)
     if mount is None:
         return Change(flat_entry, None)
     actual = _flat(mount)
@@ -144,9 +156,9 @@ def compare(entry: Entry, table: Table) -> Change:
     return Change(flat_entry, actual, values.differing(wanted, actual))
 
 
-def check(entry: Entry, table: Table) -> None:
+def check(change: Change, table: Table) -> None:
     """Raise RaftError if the mount could match its entry only by being removed, with all its data."""
-    change = compare(entry, table)
+    entry = change.entry
     if not entry.present:
         return
     if change.actual is None:
@@ -158,27 +170,30 @@ def check(entry: Entry, table: Table) -> None:
     fixed_fields = list(FIXED)
     if kv.version(table[prefix_of(entry)]) == 2:  # KV cannot be downgraded.
         fixed_fields.append("options.version")
-    for name in change.fields:
+    for name in (*change.fields, *change.unsent):
         if name not in fixed_fields:
             continue
         raise Refused(
-            f"{entry.path} has {name} {change.actual.get(name)}, not {change.entry.data[name]}, and that cannot be "
+            f"{entry.path} has {name} {change.actual.get(name)}, not {entry.body[name]}, and that cannot be "
             "changed. Use another path, or remove the mount and its data with state: absent first"
         )
 
 
 def apply(client: Client, entry: Entry, table: Table) -> None:
-    """Enable a mount if it is missing, and tune the settings that differ."""
+    """Enable a mount if it is missing, and tune the settings that differ and the write-only ones."""
     data = declared(entry)
     config = {}
     for name, value in data.get("config", {}).items():
         config[name] = str(value or 0) if name.endswith("_ttl") else value
-    if prefix_of(entry) not in table:
+    due: set[str] = set()
+    if prefix_of(entry) in table:
+        due.update(entry.write_only)
+    else:
         # Only `tune` accepts it.
         initial = {name: value for name, value in config.items() if name != "user_lockout_config"}
         client.put(kv.quoted(entry.path), {**data, "config": initial})
         table = read_table(client)
-    due = {name.split(".")[0] for name in compare(entry, table).fields}
+    due.update(name.split(".")[0] for name in compare(entry, table).fields)
     body = {name: data[name] for name in (*TUNED, "options") if name in due}
     if "config" in due:
         body.update(config)

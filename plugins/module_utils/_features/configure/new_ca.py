@@ -153,9 +153,7 @@ class NewCa:
             entry = Entry(f"{self._mount}issuer/{issuer_id}", {"issuer_name": name})
             write = writing.Write(self._client, self._waiter, Change(entry, None), entry, self._table)
             write.send()
-            after = write.finish()
-            if after.reset:
-                self._client.warnings.append(after.reset_warning("has reset"))
+            write.check_reset(write.finish())
 
     def _make_intermediate(self) -> str:
         """Generate the key, have it signed, and import the certificate with its chain. Return the issuer's ID."""

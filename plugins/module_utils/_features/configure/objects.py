@@ -15,9 +15,9 @@ from ..._base import kv, server_texts
 from ..._base.errors import ApiError, NotFound, RaftError, TimedOut
 from ..._base.waiter import Waiter
 from ..._http.client import Client, Response
-from . import ca, identity, key_facts, mounts, path_help, values
+from . import ca, identity, key_facts, mounts, path_help, secret_fields, values
 from .change import Change
-from .entries import SECRET_FIELDS, Entry, Fields, suggestion
+from .entries import POLICIES, Entry, Fields, suggestion
 
 METHOD_NOT_ALLOWED = 405
 TYPO_SIMILARITY = 0.85
@@ -27,6 +27,8 @@ HEADERS = "sys/config/auditing/request-headers/"
 SETTINGS = re.compile(r"config(/(?!.*(rotate|generate|reset|reload|tidy)).+)?")
 # The only field of settings that cannot be read. It tells a mount from an earlier one at the same path.
 SENT_TO = "(mount)"
+# The mount types whose names ignore case.
+CASELESS = ("userpass", "approle", "token", "cert", "jwt", "oidc", "kubernetes", "identity")
 GENERATES = re.compile(r"generate(_\w*key)?")
 
 
@@ -84,9 +86,9 @@ def check(entry: Entry, table: mounts.Table) -> None:
             f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: "
             "VALUE}}"
         )
-    secret_fields = [name for name in SECRET_FIELDS if name in entry.data]
-    if secret_fields and not version:
-        name = secret_fields[0]
+    never_returned = [name for name in secret_fields.NEVER_RETURNED if name in entry.data]
+    if never_returned and not version:
+        name = never_returned[0]
         raise RaftError(
             f"{name} of {entry.path} is a secret that the server never returns; move it from data to write_only"
         )
@@ -94,6 +96,10 @@ def check(entry: Entry, table: mounts.Table) -> None:
 
 def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
     """Read an object and compare it with its entry."""
+    return with_hidden_fields(_compare(client, waiter, entry, table), table)
+
+
+def _compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -> Change:
     if ca.mount_of(entry, table):
         return ca.compare(functools.partial(read, client, waiter), entry, table)
     try:
@@ -132,6 +138,16 @@ def compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) -
     return Change(entry, actual, values.differing(entry.data, actual), fixed=fixed)
 
 
+def with_hidden_fields(change: Change, table: mounts.Table) -> Change:
+    """Return a comparison that hides the fields which are secret in its kind of object, whatever their names."""
+    entry = change.entry
+    route = mounts.route_of(table, entry.path, (secret_fields.CONNECTION, *secret_fields.BY_ROUTE))
+    names = [name for name, value in entry.data.items() if secret_fields.is_secret(name, value, route)]
+    if identity.has_role_ids(change, table):
+        names.append(identity.ALIASES)
+    return dataclasses.replace(change, hidden=names)
+
+
 def _names_stored_issuer(client: Client, waiter: Waiter, entry: Entry, actual: Fields, table: mounts.Table) -> bool:
     """Return whether an entry gives the name of the issuer whose ID is stored, as an exported role does."""
     name = entry.data.get("issuer_ref")
@@ -152,6 +168,14 @@ def _source(entry: Entry, table: mounts.Table) -> str:
     if is_transit and entry.present and re.fullmatch(r"keys/[^/]+/config", entry.path[len(prefix) :]):
         return entry.path.removesuffix("/config")
     return entry.path
+
+
+def canonical_path(path: str, table: mounts.Table) -> str:
+    """Return the spelling that all paths of one object share."""
+    prefix = mounts.containing(table, path)
+    if path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in CASELESS:
+        return prefix + path[len(prefix) :].lower()
+    return path
 
 
 def is_secret(entry: Entry, table: mounts.Table) -> bool:
@@ -209,5 +233,5 @@ def check_spelling(client: Client, entry: Entry) -> None:
             continue
         if hint := suggestion(name, listed, TYPO_SIMILARITY):
             raise RaftError(f"{entry.path} has no field {name}{hint}")
-        if listed and name in entry.write_only and entry.path.startswith("auth/"):
+        if listed and name in entry.uncompared and entry.path.startswith("auth/"):
             raise RaftError(f"{entry.path} has no field {name}; check its spelling")

@@ -15,11 +15,6 @@ _PASSWORD = re.compile(
     r"|(?<![^\s\"])[^\s/:@\"]+:(?!\{\{|//)(\S+)@(?:tcp\(|unix\(|/)"
     r"|(?i:(?:\b|%20)(?:password|pwd))\s*=\s*(?!['\"\s]*(?:\{\{|%7B%7B))('[^']*'|[^\s&;]+)"
 )
-# Fields that are neither shown nor exported, even if a server returns them.
-SECRET_FIELD = re.compile(
-    r"(.*_)?(password|password_hash|secret|token|jwt|private_key|tls_key"
-    r"|role_id|credentials|keytab|bindpass|pem_bundle)"
-)
 
 
 def found_in(text: str) -> list[str]:

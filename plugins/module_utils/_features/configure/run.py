@@ -18,17 +18,16 @@ from ..._cluster import capabilities
 from ..._cluster.workers import for_each
 from ..._http.client import Client
 from . import accessors, ca, identity, misplaced, mounts, objects, pruning, spelling, writing
-from .change import Change, excerpt
+from .change import Change
 from .client import ConfigClient
 from .entries import POLICIES, Configuration, Entry, suggestion
 from .new_ca import NewCa
 from .record import Record
+from .write_only import WriteOnlyValues
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
 REPLACE_ADVICE = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
-# The mount types whose names ignore case.
-CASELESS = ("userpass", "approle", "token", "cert", "jwt", "oidc", "kubernetes", "identity")
 
 
 def destroys_data(entry: Entry) -> bool:
@@ -53,6 +52,7 @@ class Run:
         self.warnings = client.warnings
         self.done: list[Change] = []
         self._record = Record(client, table)
+        self._values = WriteOnlyValues(self._record, wanted, table)
         self._declared = {entry.path: entry for entry in wanted.entries}
 
     def plan(self) -> list[Change]:
@@ -65,7 +65,7 @@ class Run:
             )
         for entry in self._mounts:
             self.warnings += misplaced.check_mount(entry, self._table)
-            mounts.check(entry, self._table)
+            mounts.check(mounts.compare(entry, self._table), self._table)
         future = self._future_table()
         for entry in self._objects:
             objects.check(entry, future)
@@ -75,14 +75,19 @@ class Run:
         self._check_names(future)
         identity.check(self.client, self._objects, future)
         self._check_absent()
-        comparisons = [mounts.compare(entry, self._table) for entry in self._mounts]
+        self._values.compare(future)
+        comparisons = [self._compare_mount(entry) for entry in self._mounts]
         mount_changes = [change for change in comparisons if change.is_due]
+        for change in mount_changes:
+            mounts.check(change, self._table)
         changes = [change for change in mount_changes if change.entry.present]
         changes += self._due_objects(future)
         changes += self._pruned(future)
         changes += [change for change in mount_changes if not change.entry.present]
         self._check_spelling(changes, future)
         self._check_new_cas(changes, future)
+        for change in changes:
+            writing.check_keeps_secret(change, future)
         removed = [change.entry.path for change in changes if destroys_data(change.entry)]
         if removed and not self.wanted.allow_unmount:
             raise Refused(
@@ -99,45 +104,59 @@ class Run:
             elif not change.entry.is_mount:
                 needs[change.entry.path] = capabilities.UPDATE
         capabilities.check(self.client, needs)
-        return [writing.with_predicted_reset(self.client, change, future) for change in changes]
+        self.warnings += self._values.plan(changes)
+        return changes
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""
-        enabled = {change.entry.path for change in changes if change.entry.is_mount and change.entry.present}
-        for entry in self._mounts:
-            if entry.path not in enabled or not entry.present:
-                continue
-            change = mounts.compare(entry, self._table)
-            if change.is_due:
-                mounts.apply(self.client, entry, self._table)
-                self.done.append(change)
-                self._table = mounts.read_table(self.client)
-        # A new mount may come with objects, such as its default settings.
-        due = changes
-        if enabled:
-            due = self._due_objects(self._table)
-            self._check_spelling(due, self._table)
-            self._check_new_cas(due, self._table)
-        try:
+        self._values.begin()
+        with self._recording():
+            due = changes
+            if self._write_mounts(changes):  # A new mount may come with objects, such as its default settings.
+                due = self._due_objects(self._table)
+                self._check_spelling(due, self._table)
+                self._check_new_cas(due, self._table)
             for change in due:
                 if ca.mount_of(change.entry, self._table):
                     self._write_ca(change)
                 elif change.entry.present and not change.entry.is_mount:
                     self._write(change)
-        except RaftError:
-            with contextlib.suppress(RaftError):
-                self._record.save()
-            raise
-        self._record.save()
         if self.done:
             self._verify()
 
+    def _write_mounts(self, changes: t.Sequence[Change]) -> bool:
+        """Enable and tune the mounts among `changes`, and return whether there are any."""
+        paths = [change.entry.path for change in changes if change.entry.is_mount and change.entry.present]
+        for path in paths:
+            change = self._compare_mount(self._declared[path])
+            if change.is_due:
+                with self._values.sending(change):
+                    mounts.apply(self.client, self._to_send(change), self._table)
+                self.done.append(change)
+                self._table = mounts.read_table(self.client)
+        return bool(paths)
+
+    @contextlib.contextmanager
+    def _recording(self) -> t.Iterator[None]:
+        """Store the record after the block, also if that fails."""
+        try:
+            yield
+        except RaftError:
+            self._values.end()
+            with contextlib.suppress(RaftError):
+                self._record.save()
+            raise
+        self._values.end()
+        self._record.save()
+
     def delete(self, changes: t.Sequence[Change]) -> None:
         """Make the planned deletions. Call this only when all other entries are in place."""
-        for change in changes:
-            if not change.entry.present:
-                self._delete(change.entry)
-                self.done.append(change)
+        with self._recording():
+            for change in changes:
+                if not change.entry.present:
+                    self._delete(change.entry)
+                    self._values.forget(change.entry)
+                    self.done.append(change)
 
     def _delete(self, entry: Entry) -> None:
         """Delete an object. Wait longer for a mount, because OpenBao deletes each of its keys before it responds."""
@@ -206,11 +225,7 @@ class Run:
         """Raise RaftError if two entries differ only in case where the server does not distinguish them."""
         first_spellings: dict[str, str] = {}
         for entry in self._objects:
-            prefix = mounts.containing(table, entry.path)
-            ignores_case = entry.path.startswith(f"{POLICIES}/") or table.get(prefix, {}).get("type") in CASELESS
-            if not ignores_case:
-                continue
-            first = first_spellings.setdefault(prefix + entry.path.lower(), entry.path)
+            first = first_spellings.setdefault(objects.canonical_path(entry.path, table), entry.path)
             if first != entry.path:
                 raise RaftError(
                     f"{first} and {entry.path} are the same object, because names are not case-sensitive; merge them"
@@ -251,7 +266,16 @@ class Run:
         return prefix in self._table and kv.version(self._table[prefix]) == kv.version(table[prefix])
 
     def _due_objects(self, table: mounts.Table) -> list[Change]:
-        return [change for change in self._compare_objects(table) if self._must_write(change, table)]
+        changes = [self._values.completed(change, table) for change in self._compare_objects(table)]
+        return [change for change in changes if self._must_write(change, table)]
+
+    def _compare_mount(self, entry: Entry) -> Change:
+        return self._values.completed(mounts.compare(entry, self._table), self._table)
+
+    def _to_send(self, change: Change) -> Entry:
+        """Return the declared entry of a change, with only those uncompared values that the write sends."""
+        declared = self._declared[change.entry.path]
+        return dataclasses.replace(declared, write_only=change.entry.uncompared, create_only={})
 
     def _must_write(self, change: Change, table: mounts.Table) -> bool:
         """Return whether an entry is written or deleted.
@@ -259,11 +283,10 @@ class Run:
         Raise Refused if that would replace a generated key without consent.
         """
         entry = change.entry
-        resent = self.wanted.resend_all and bool(change.entry.write_only)
         if entry.path in self.wanted.resend:
             return True
         if change.actual is None or not entry.present or not objects.generates_key(entry, table):
-            return change.is_due or resent
+            return change.is_due
         if ca.lacks_only_name(change):
             return True
         if change.fields:
@@ -273,7 +296,7 @@ class Run:
             )
         if change.fixed:
             self.warnings.append(f"{change.fixed_differences()}. {REPLACE_ADVICE}")
-        if resent:
+        if self.wanted.resend_all and entry.write_only:
             self.warnings.append(
                 f"{entry.path} is not sent again, because that would generate a new key. {REPLACE_ADVICE}"
             )
@@ -282,9 +305,9 @@ class Run:
     def _compare(self, client: Client, entry: Entry, table: mounts.Table) -> Change:
         """Compare an object with its entry, regardless of the record."""
         entry = accessors.resolved(entry, table)
-        if not self._is_served(entry.path, table):
-            return Change(entry, None, secret=objects.is_secret(entry, table))
-        return objects.compare(client, self.waiter, entry, table)
+        if self._is_served(entry.path, table):
+            return objects.compare(client, self.waiter, entry, table)
+        return objects.with_hidden_fields(Change(entry, None, secret=objects.is_secret(entry, table)), table)
 
     def _settled(self, change: Change, table: mounts.Table) -> Change:
         """Return a comparison without the fields that only seem to differ."""
@@ -347,24 +370,24 @@ class Run:
 
     def _write(self, change: Change) -> None:
         """Write an object, and record the fields that the server has accepted in a form of its own."""
-        entry = accessors.resolved(self._declared[change.entry.path], self._table)
+        entry = accessors.resolved(self._to_send(change), self._table)
         write = writing.Write(self.client, self.waiter, change, entry, self._table)
-        write.send()
+        with self._values.sending(change):
+            write.send()
         self.done.append(change)
         if objects.is_secret(entry, self._table):
             return
         after = write.finish()
         self.done[-1] = dataclasses.replace(change, reset=after.reset)
-        if after.reset:
-            self.warnings.append(after.reset_warning("has reset"))
         actual = after.actual or {}
         accepted = self._accepted_fields(change, after)
         for name in accepted:
             if name not in actual or after.secret or self._record.has(after, name):
                 continue
             if not spelling.resembles(after.entry.data[name], actual[name]):
-                self.warnings.append(f"{entry.path}: the server has stored {name} as {excerpt(actual[name])}")
+                self.warnings.append(f"{entry.path}: the server has stored {name} as {after.stored_excerpt(name)}")
         self._record.keep(after, accepted)
+        write.check_reset(after)
 
     def _accepted_fields(self, before: Change, after: Change) -> list[str]:
         """Return the fields that the server has accepted, although they still differ after the write."""
@@ -411,9 +434,9 @@ def mismatches(change: Change) -> list[str]:
             messages.append(f"{path}: {name} differs, so another entry or client may write it too")
         elif name in actual and "min_decryption_version" in actual and path.split("/")[-2] == "keys":
             remedy = "a key keeps its type" if name == "type" else f"declare it at {path}/config"
-            messages.append(f"{path}: {name} is {excerpt(actual[name])} in the existing transit key; {remedy}")
+            messages.append(f"{path}: {name} is {change.stored_excerpt(name)} in the existing transit key; {remedy}")
         elif name in actual:
-            messages.append(f"{path}: {name} is {excerpt(actual[name])} on the server; write it that way")
+            messages.append(f"{path}: {name} is {change.stored_excerpt(name)} on the server; write it that way")
         else:
             hint = suggestion(name, actual)
             if not hint:

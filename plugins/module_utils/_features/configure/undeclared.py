@@ -10,7 +10,7 @@ import collections
 import json
 import typing as t
 
-from . import passwords, spelling, values
+from . import passwords, secret_fields, spelling, values
 from .change import HIDDEN
 from .entries import Fields, texts_in
 from .path_help import PathHelp, known_default
@@ -19,8 +19,8 @@ from .path_help import PathHelp, known_default
 SYNONYMS = {**values.RENAMED, "lease": "ttl", "rules": "policy", "method_name": "name"}
 # Fields that a server returns with the value of another field, until they are written.
 FOLLOWS = {"revoked_safety_buffer": "safety_buffer"}
-# What a server may choose for a PKI or SSH role that leaves these fields out.
-CHOSEN_FOR_ROLES = {"key_type": ("rsa",), "key_bits": (256, 2048), "signature_bits": (256,), "port": (22,)}
+# Fields that apply only to one value of another field. If that changes, the server chooses them again.
+DEPENDS_ON = {"key_bits": "key_type", "signature_bits": "key_type"}
 
 
 def _setting(name: str, described: PathHelp) -> str:
@@ -34,6 +34,9 @@ def of(stored: Fields, declared: Fields, described: PathHelp) -> Fields:
     settings = {_setting(str(name), described) for name in declared}
     settings.update([f"{name}_set" for name in settings])  # Such a flag shows that a secret is stored.
     settings.update(name for name, source in FOLLOWS.items() if stored.get(name) == stored.get(source))
+    for name, source in DEPENDS_ON.items():
+        if source in declared and not values.same(source, declared[source], stored.get(source)):
+            settings.add(name)
     fields = {name: value for name, value in stored.items() if _setting(name, described) not in settings}
     if all(map(values.is_empty, stored.values())):  # Settings that were never written are empty despite their defaults.
         return {name: value for name, value in fields.items() if isinstance(value, bool)}
@@ -44,7 +47,7 @@ def sendable(fields: Fields, described: PathHelp) -> Fields:
     """Return the fields that may be written back, in the form that the server accepts."""
     body = {}
     for name, value in fields.items():
-        if value is None or name in described.in_route or _is_masked(value):
+        if value is None or name in described.in_route or is_masked(value):
             continue
         older_name = name.removeprefix("token_")
         if value and older_name != name and older_name in described.types and fields.get(older_name) == value:
@@ -67,7 +70,7 @@ def _written_name(name: str, described: PathHelp) -> str:
     return name
 
 
-def _is_masked(value: t.Any) -> bool:
+def is_masked(value: t.Any) -> bool:
     """Return whether a value has a mask. Asterisks in prose or in a script are none."""
     for text in texts_in(value):
         candidates = passwords.found_in(text) if " " in text else [text]
@@ -109,18 +112,6 @@ def lost(fields: Fields, after: Fields, described: PathHelp) -> Fields:
     return changed
 
 
-def not_default(fields: Fields, described: PathHelp, route: str) -> Fields:
-    """Return the fields of a PKI or SSH role that a write without them would reset."""
-    changed = {}
-    for name, value in fields.items():
-        if name not in described.types or value is None or value in CHOSEN_FOR_ROLES.get(name, ()):
-            continue
-        default = described.defaults.get(name, known_default(route, name))
-        if value != "" and not values.same(name, default, value):
-            changed[name] = value
-    return changed
-
-
 def without_secrets(fields: Fields, described: PathHelp) -> Fields:
     """Return fields with the values that a message may show."""
     return {name: HIDDEN if _may_be_secret(name, value, described) else value for name, value in sorted(fields.items())}
@@ -129,6 +120,6 @@ def without_secrets(fields: Fields, described: PathHelp) -> Fields:
 def _may_be_secret(name: str, value: t.Any, described: PathHelp) -> bool:
     if isinstance(value, bool):
         return False
-    if name not in described.types or passwords.SECRET_FIELD.fullmatch(name) or name.endswith(("_key", "_config")):
+    if name not in described.types or name.endswith(("_key", "_config")):
         return True
-    return any("PRIVATE KEY" in text or passwords.found_in(text) for text in texts_in(value))
+    return secret_fields.has_secret(name, value) or any(map(passwords.found_in, texts_in(value)))

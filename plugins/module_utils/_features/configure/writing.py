@@ -10,47 +10,40 @@ import dataclasses
 import re
 
 from ..._base import kv, server_texts
-from ..._base.errors import ApiError, Refused
+from ..._base.errors import ApiError, RaftError, Refused
 from ..._base.waiter import Waiter
 from ..._http.client import Client
-from . import identity, mounts, objects, path_help, undeclared
+from . import identity, mounts, objects, path_help, secret_fields, undeclared, values
 from .change import HIDDEN, Change
 from .client import ConfigClient
-from .entries import SECRET_FIELDS, Entry, Fields, texts_in
+from .entries import Entry, Fields, texts_in
 
 # A policy may forbid a field, and some engines report an invalid one with the status 500.
 REFUSALS = (400, 403, 500)
-OIDC_SECRET = "oidc_client_secret"  # Every write without it erases it, and no read shows that.
-RESET_ROLES = ("pki/roles/{}", "ssh/roles/{}")
+# Objects that lose every field which a write leaves out. They are never written without their stored fields.
+REPLACED = ("pki/roles/{}", "ssh/roles/{}", "auth/jwt/config", "auth/kubernetes/config")
 
 
-def _route(entry: Entry, table: mounts.Table) -> str:
-    """Return the type of an entry's mount with the directory below it, such as `pki/roles/{}`."""
-    prefix = mounts.containing(table, entry.path)
-    directory = entry.path[len(prefix) :].partition("/")[0]
-    return f"{table.get(prefix, {}).get('type')}/{directory}/{{}}"
-
-
-def _is_replaced_whole(entry: Entry, table: mounts.Table) -> bool:
+def is_replaced_whole(entry: Entry, table: mounts.Table) -> bool:
     """Return whether an entry stands for a whole secret or key, to which the fields of its predecessor do not apply."""
-    route = _route(entry, table)
-    if route == "ssh/config/{}":
-        return entry.path.endswith("/ca")
-    if route == "totp/keys/{}":
+    if mounts.route_of(table, entry.path, ["totp/keys/{}"]):
         return "url" in entry.body
-    return entry.path.startswith("cubbyhole/") or objects.is_secret(entry, table)
+    return bool(mounts.route_of(table, entry.path, ["ssh/config/ca"])) or objects.is_secret(entry, table)
 
 
-def with_predicted_reset(client: Client, change: Change, table: mounts.Table) -> Change:
-    """Return a change with the fields that it is known to reset."""
+def check_keeps_secret(change: Change, table: mounts.Table) -> None:
+    """Raise Refused if the write would erase a secret that the entry does not declare."""
     entry = change.entry
-    route = _route(entry, table)
-    if not (entry.present and change.actual and route in RESET_ROLES):
-        return change
-    described = path_help.read(client, entry.path)
-    fields = undeclared.of(change.actual, entry.body, described)
-    reset = undeclared.not_default(fields, described, route)
-    return dataclasses.replace(change, reset=undeclared.without_secrets(reset, described))
+    route = mounts.route_of(table, entry.path, REPLACED)
+    if not (entry.present and change.actual and route in secret_fields.UNREADABLE):
+        return
+    secret, indicator = secret_fields.UNREADABLE[route]
+    is_switched_off = indicator in entry.body and values.is_empty(entry.body[indicator])
+    if change.actual.get(indicator) and secret not in entry.body and not is_switched_off:
+        raise Refused(
+            f"{entry.path} must be written, but its stored {secret} cannot be read, and so cannot be kept; add it to "
+            'write_only, or give "" there if it should have none'
+        )
 
 
 class Write:
@@ -66,16 +59,18 @@ class Write:
         self._stored: Fields = {}
         self._undeclared: Fields = {}
         self._sent: Fields = {}  # The undeclared fields of the last accepted request.
-        self._keeps_fields = _route(entry, table) not in RESET_ROLES
 
     def send(self) -> None:
         """Write the entry with as many of the stored fields as the server accepts."""
         if identity.kind_of(self._entry):  # Servers merge these, and logins change their members at any time.
             identity.write(self._client, self._entry, self._table)
             return
-        if not _is_replaced_whole(self._entry, self._table):
+        if not is_replaced_whole(self._entry, self._table):
             self._read_undeclared()
-        at_risk = undeclared.at_risk(self._undeclared, self._help) if self._keeps_fields else {}
+        if self._undeclared and mounts.route_of(self._table, self._entry.path, REPLACED):
+            self._put_with_all_stored()
+            return
+        at_risk = undeclared.at_risk(self._undeclared, self._help)
         fields = at_risk
         secrets = self._secrets_behind(self._stored)
         while fields and not secrets:
@@ -84,7 +79,7 @@ class Write:
                 return
             self._protect_issuer_name(fields, error)
             words = _words(error)
-            secrets = [name for name in SECRET_FIELDS if name in words and self._is_missing(name)]
+            secrets = [name for name in secret_fields.NEVER_RETURNED if name in words and self._is_missing(name)]
             fields = self._fewer(fields, words)
         # Stored fields must not complete an entry that would then erase a secret.
         try:
@@ -99,6 +94,22 @@ class Write:
             if exc.status not in REFUSALS or not required or self._attempt(required):
                 raise
 
+    def _put_with_all_stored(self) -> None:
+        fields = undeclared.sendable(self._undeclared, self._help)
+        if self._help.types:
+            fields = {name: value for name, value in fields.items() if name in self._help.types}
+        try:
+            self._put(fields)
+        except ApiError as exc:
+            advice = "If one of them conflicts with the entry, declare its new value too"
+            if exc.status == 403:
+                advice = "Allow this token to send them"
+            exc.args = (
+                f"{exc}. The write includes the stored fields of {self._entry.path}, which would be reset otherwise. "
+                f"{advice}",
+            )
+            raise
+
     def _protect_issuer_name(self, refused: Fields, error: ApiError) -> None:
         """Raise Refused if the next attempt would erase the name by which the entry finds its issuer."""
         path = self._entry.path
@@ -112,9 +123,7 @@ class Write:
         """Write back what the object has lost. Return a new comparison, with the fields that stay lost."""
         self._state = self._compare()
         erased = dict.fromkeys(self._secrets_behind(self._lost()), HIDDEN)
-        if OIDC_SECRET in self._secrets_behind(self._stored):
-            erased[OIDC_SECRET] = HIDDEN
-        if self._keeps_fields and self._state.actual is not None:
+        if self._state.actual is not None:
             fields = undeclared.sendable(self._lost(), self._help)
             unsent = {name: value for name, value in fields.items() if name not in self._sent}
             unsent.update(undeclared.without_additions(self._sent, self._state.actual))
@@ -123,6 +132,17 @@ class Write:
                     self._restore({name: value})
         reset = undeclared.without_secrets({**self._lost(), **erased}, self._help)
         return dataclasses.replace(self._state, reset=reset)
+
+    def check_reset(self, after: Change) -> None:
+        """Raise RaftError if the object has lost a field that could not be sent. `after` is the result of `finish`."""
+        path = self._entry.path
+        if any(name in self._help.types and name not in self._sent for name in after.reset):
+            raise RaftError(
+                f"{path} was written, but not all of its stored fields could be sent along, so the server has reset "
+                f"{after.reset_fields()}. Declare the fields that you want to keep"
+            )
+        if after.reset:
+            self._client.warnings.append(f"{path}: with its new fields, the server has dropped {after.reset_fields()}")
 
     def _compare(self) -> Change:
         return objects.compare(self._client, self._waiter, self._entry, self._table)

@@ -13,10 +13,11 @@ import json
 import typing as t
 
 from ..._base import ansible_yaml, kv, server_texts
+from ..._base.mount_types import type_of
 from ..._cluster.backup import record as snapshots
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import Unreadable, mounts_of, policy_names
-from ..configure import accessors, mounts, objects, passwords, path_help, pruning, record, values
+from ..configure import accessors, mounts, objects, passwords, path_help, pruning, record, secret_fields, values
 from ..configure.entries import POLICIES, Entry, Fields, texts_in
 from ..migrate import schema
 from ..migrate import tables as migration
@@ -138,7 +139,7 @@ class Reading:
 
     def _contents(self, prefix: str, mount: Fields) -> None:
         kind = mount["type"]
-        family = schema.type_of(prefix, mount)
+        family = type_of(prefix, mount)
         listings_by_type = migration.AUTH_METHODS if prefix.startswith("auth/") else migration.ENGINES
         known = listings_by_type.get(kind)
         if kind in kv.ENGINES:
@@ -216,9 +217,9 @@ class Reading:
         implied = migration.IMPLIED.get(route, {})
         data = {name: value for name, value in fields.items() if implied.get(name) != value}
 
-        hidden = [name for name, value in data.items() if _may_be_secret(name, value, name in details)]
-        secret, indicator = tables.SECRETS.get(route, ("", ""))
-        if secret and (not indicator or actual.get(indicator)):
+        hidden = [name for name, value in data.items() if _may_be_secret(name, value, route)]
+        secret, indicator = secret_fields.UNREADABLE.get(route, ("", ""))
+        if secret and secret not in hidden and (not indicator or actual.get(indicator)):
             hidden.append(secret)
         visible = {name: data[name] for name in data if name not in hidden}
         entry = Entry(path, accessors.by_path(visible, self._table), dict.fromkeys(hidden))
@@ -262,12 +263,11 @@ def _why_not_an_entry(entry: Entry) -> str:
 
 
 def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dict[str, t.Any]:
-    """Return an object's writable fields that are no secrets, and differ from their defaults in `writable`."""
+    """Return an object's writable fields that differ from their defaults in `writable`."""
     fields = {}
     for name, value in sorted(actual.items()):
-        is_secret = isinstance(value, str) and passwords.SECRET_FIELD.fullmatch(name)
         is_own_name = name in ("name", "role_name") and str(value).lower() == path.rpartition("/")[2].lower()
-        if name in writable and not (is_secret or is_own_name or _is_default(name, value, writable[name])):
+        if name in writable and not (is_own_name or _is_default(name, value, writable[name])):
             fields[name] = json.dumps(value) if name in tables.JSON_TEXT else value
     # Settings that were never written are all empty, whatever their defaults. Otherwise an empty value is a choice.
     if not is_named and all(values.is_empty(value) and not isinstance(value, bool) for value in fields.values()):
@@ -293,15 +293,11 @@ def _is_default(name: str, value: t.Any, default: t.Any) -> bool:
     return value is None or values.same(name, default, value)
 
 
-def _may_be_secret(name: str, value: t.Any, of_connection: bool) -> bool:
-    """Return whether a field that a server returns has a password or a private key, or is not known to have none."""
-    if of_connection and isinstance(value, (str, list, dict)) and name not in tables.CONNECTION_TEXTS:
-        return True
+def _may_be_secret(name: str, value: t.Any, route: str) -> bool:
+    """Return whether a field that a server returns is a secret, or an address with a password."""
     is_address = name.endswith(("url", "uri", "host"))
-    for text in texts_in(value):
-        if "PRIVATE KEY" in text or (is_address and passwords.found_in(text)):
-            return True
-    return False
+    has_password = is_address and any(map(passwords.found_in, texts_in(value)))
+    return has_password or secret_fields.is_secret(name, value, route)
 
 
 def _mount(prefix: str, mount: Fields, left_out: dict[str, str]) -> Entry | None:

@@ -31,26 +31,11 @@ LEFT_OUT = {
         "creating it would change a password that is in use",
     ),
 }
-# Objects that need a secret which no server returns: its field, and the field that shows that it is set, or "" if it
-# always is.
-SECRETS = {
-    "auth/userpass/users/{}": ("password", ""),
-    "auth/jwt/config": ("oidc_client_secret", "oidc_client_id"),
-    "auth/kubernetes/config": ("token_reviewer_jwt", "token_reviewer_jwt_set"),
-    "auth/ldap/config": ("bindpass", "binddn"),
-    "auth/kerberos/config": ("keytab", ""),
-    "auth/kerberos/config/ldap": ("bindpass", "binddn"),
-    "auth/radius/config": ("secret", ""),
-    "database/config/{}": ("password", ""),
-    "ldap/config": ("bindpass", ""),
-}
 # Secrets that an object may have without showing it. It is exported, and the secret is listed.
 MAY_HAVE = {"kubernetes/config": "service_account_jwt", "auth/approle/role/{}": "its role ID and secret IDs"}
 LOGIN_CRL = "auth/cert/crls/{}"  # It is exported only if it has a URL.
 # Settings that cannot be read, by the type of their mount.
 UNREADABLE = {"rabbitmq": "config/connection"}
-# A database connection returns any field that it was given. Of its texts, only these are known to be no secrets.
-CONNECTION_TEXTS = ("connection_url", "username", "username_template", "max_connection_lifetime", "host", "hosts")
 UNSET_IF_ZERO = ("ocsp_cache_size",)  # Vault returns 0 until it is written, but refuses to be given 0.
 # Settings below sys/, with the defaults that no server declares.
 SYSTEM_SETTINGS: t.Mapping[str, t.Mapping[str, object]] = {

@@ -86,12 +86,6 @@ def _request(item: Json) -> str:
     return str(body.get("schema", {}).get("$ref", "")).rpartition("/")[2]
 
 
-def type_of(path: str, mount: Json) -> str:
-    """Return a mount's type under the name that it has in the routes, such as `pki` or `auth/jwt`."""
-    name = str(tables.SAME_TYPE.get(mount["type"], mount["type"]))
-    return f"auth/{name}" if path.startswith("auth/") else name
-
-
 def is_default(value: t.Any, default: t.Any) -> bool:
     """Return whether a value that a server returns is the declared default. Without one, only an empty value is.
 

@@ -17,7 +17,6 @@ NAMES = {"holdfast": "holdfast", "openbao": "OpenBao", "vault": "Vault"}
 PRODUCTS = tuple(NAMES)
 CANARY_PREFIX = "holdfast-canary-"
 CONFIGURATION = "configuration"  # A kind of object. One that does not exist equals one with the default values.
-SAME_TYPE = {"oidc": "jwt", "openldap": "ldap"}
 
 
 @dataclasses.dataclass(frozen=True)

@@ -11,6 +11,7 @@ import typing as t
 
 from ..._base import server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound
+from ..._base.mount_types import type_of
 from ..._cluster import plugin_catalog
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import Json, mounts_of
@@ -74,7 +75,7 @@ def declared(reader: Reader, types: t.Iterable[str]) -> dict[str, list[str]]:
 
     Only a mount declares its fields, so each type is mounted for a moment.
     """
-    mounted = {schema.type_of(path, mount): path for path, mount in mounts_of(reader).items() if PROBE not in path}
+    mounted = {type_of(path, mount): path for path, mount in mounts_of(reader).items() if PROBE not in path}
     fields_by_route = {}
     for name in types:
         if name in mounted:
@@ -126,7 +127,7 @@ def rotations(reader: Reader) -> dict[str, str]:
     """Return the time at which the password of each static role was last changed, by the role's path."""
     paths = []
     for path, mount in mounts_of(reader).items():
-        if folder := STATIC_ROLES.get(schema.type_of(path, mount)):
+        if folder := STATIC_ROLES.get(type_of(path, mount)):
             paths += [path + folder + name for name in reader.walk(path + folder, reader.keys)]
     roles = reader.each(reader.get, paths)
     return {path: str(role.get("last_vault_rotation")) for path, role in zip(paths, roles)}

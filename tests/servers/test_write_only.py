@@ -1,0 +1,325 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the secrets in a configuration, on holdfast and on BAO_BIN: when they are sent, and that none is shown."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+
+import pytest
+from framework import configurations, used_vault
+from framework.configurations import PASSWORD, absent, apply, entry, settles
+from framework.products import LIVE
+from framework.single_server import HOLDFAST, SingleServer
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import OutcomeUnknown
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import record, slow_hash, writing
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+
+server = configurations.server
+warnings = configurations.warnings
+OTHER = "another-password"
+OWN = "chosen-by-the-user"
+REVIEWER = "eyJhbGciOiJSUzI1NiJ9.e30.c2ln"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def mounts(server):
+    for method in ("userpass", "approle", "kubernetes"):
+        server.call(f"sys/auth/{method}", type=method)
+    apply(server, entry("sys/mounts/one", type="kv"), entry("sys/mounts/two", type="kv-v2"))
+
+
+def user(name, password, **data):
+    return entry(f"auth/userpass/users/{name}", {"password": password}, **data)
+
+
+def initial(path, create_only, **data):
+    return {"path": path, "data": data, "create_only": create_only}
+
+
+def logs_in(server, name, password):
+    return server.request("PUT", f"auth/userpass/login/{name}", {"password": password}).ok
+
+
+def set_password(server, name, password):
+    server.call(f"auth/userpass/users/{name}/password", password=password)
+
+
+def recorded(server):
+    return json.loads(server.read(record.PATH)["write_only"])
+
+
+def token_with(server, rules):
+    paths = {path: {"capabilities": list(names)} for path, names in rules.items()}
+    server.call("sys/policies/acl/limited", policy=json.dumps({"path": paths}))
+    return server.call("auth/token/create", policies=["limited"])["auth"]["client_token"]
+
+
+def test_a_changed_value_is_sent_and_an_unchanged_one_is_not(server, warnings):
+    settles(server, user("ann", PASSWORD), user("bob", PASSWORD))
+    result = settles(server, user("ann", OTHER), user("bob", PASSWORD))
+    assert result["written"] == ["auth/userpass/users/ann"]
+    assert result["diff"][0]["after"] == "state: present\npassword: (hidden, written)\n"
+    assert (logs_in(server, "ann", OTHER), logs_in(server, "ann", PASSWORD)) == (True, False)
+
+    set_password(server, "ann", OWN)
+    result = settles(server, user("Ann", OTHER, token_policies=["web"]))
+    assert "password" not in result["diff"][0]["after"]
+    assert logs_in(server, "ann", OWN)
+
+    apply(server, user("ann", OTHER), resend=["auth/userpass/users/ann"])
+    assert logs_in(server, "ann", OTHER)
+    assert warnings == []
+
+
+def test_the_values_of_one_entry_change_separately(server):
+    def role(role_id, uses):
+        return entry("auth/approle/role/two", {"role_id": role_id, "secret_id_num_uses": uses})
+
+    settles(server, role("declared-id", 1))
+    server.call("auth/approle/role/two/role-id", role_id="rotated-id")
+    settles(server, role("declared-id", 2))
+    assert server.read("auth/approle/role/two/role-id")["role_id"] == "rotated-id"
+    server.call("auth/approle/role/two", secret_id_num_uses=7)
+    settles(server, role("next-id", 2))
+    assert server.read("auth/approle/role/two/role-id")["role_id"] == "next-id"
+    assert server.read("auth/approle/role/two")["secret_id_num_uses"] == 7
+
+    settles(server, entry("auth/approle/role/two", {"role_id": "only-id"}))
+    settles(server, role("next-id", 2))
+    assert server.read("auth/approle/role/two/role-id")["role_id"] == "next-id"
+
+
+def test_the_first_run_of_each_configuration_sends_nothing_and_says_so_once(server, warnings):
+    for name in ("cy", "di"):
+        server.call(f"auth/userpass/users/{name}", password=OWN)
+    assert not apply(server, user("cy", PASSWORD), check=True)["changed"]
+    assert not apply(server, user("cy", PASSWORD))["changed"]
+    settles(server, user("di", PASSWORD, token_ttl=60))
+    assert not apply(server, user("cy", PASSWORD), user("di", PASSWORD))["changed"]
+    assert logs_in(server, "cy", OWN)
+    assert logs_in(server, "di", OWN)
+    assert [text.split()[4] for text in warnings] == ["auth/userpass/users/cy"] * 2 + ["auth/userpass/users/di"] * 2
+    assert "-e holdfast_config_resend_only=PATH" in warnings[0]
+
+    settles(server, user("cy", OTHER), user("di", PASSWORD))
+    assert logs_in(server, "cy", OTHER)
+
+
+def test_a_value_that_is_added_to_a_known_configuration_is_sent(server, warnings):
+    settles(server, user("ed", PASSWORD), entry("auth/approle/role/added"))
+    settles(server, user("ed", PASSWORD), entry("auth/approle/role/added", {"role_id": "added-id"}))
+    assert server.read("auth/approle/role/added/role-id")["role_id"] == "added-id"
+    assert warnings == []
+
+
+def test_a_path_that_would_lose_its_secret_gets_it_again(server, warnings):
+    server.call("sys/mounts/pki", type="pki")
+    certificate = server.call("pki/root/generate/internal", common_name="a", key_type="ec")["data"]["certificate"]
+    path = "auth/kubernetes/config"
+    fields = {"kubernetes_host": f"https://{used_vault.NOWHERE}", "kubernetes_ca_cert": certificate}
+    secret = {"token_reviewer_jwt": REVIEWER}
+    for issuer in ("a", "b"):
+        server.call(path, **fields, issuer="a")  # This erases the secret, which the server shows.
+        settles(server, entry(path, secret, issuer=issuer))
+        assert server.read(path)["token_reviewer_jwt_set"]
+    settles(server, entry(path, secret, issuer="c"))
+    assert server.read(path)["token_reviewer_jwt_set"]
+    for check in (True, False):
+        with pytest.raises(ModuleFailed, match=r"Nothing was configured.*move it from create_only to write_only"):
+            apply(server, initial(path, secret, issuer="d"), check=check)
+    assert warnings == []
+
+
+def test_a_create_only_value_is_sent_once(server, warnings):
+    path = "auth/userpass/users/fay"
+    result = settles(server, initial(path, {"password": PASSWORD}))
+    assert PASSWORD not in json.dumps(result)
+    assert not apply(server, initial(path, {"password": OTHER}), resend_write_only=True)["changed"]
+    settles(server, initial(path, {"password": OTHER}, token_policies=["web"]))
+    assert logs_in(server, "fay", PASSWORD)
+    apply(server, initial(path, {"password": OTHER}), resend=[path])
+    assert logs_in(server, "fay", OTHER)
+    with pytest.raises(ModuleFailed, match=r"password of .* is in create_only, and also in"):
+        apply(server, {**user("fay", PASSWORD), "create_only": {"password": OTHER}})
+    assert warnings == []
+
+
+@pytest.mark.parametrize("key", ["write_only", "create_only"])
+def test_a_kv_secret_keeps_the_values_that_it_was_created_with(server, key):
+    def secrets(password, port):
+        return (
+            {"path": f"one/{key}", "data": {"port": port}, key: {"password": password}},
+            {"path": f"two/data/{key}", "data": {"data": {"port": port}}, key: {"data": {"password": password}}},
+        )
+
+    settles(server, *secrets(PASSWORD, 1))
+    assert not apply(server, *secrets(OTHER, 1))["changed"]
+    settles(server, *secrets(OTHER, 2))
+    assert server.read(f"one/{key}") == server.read(f"two/data/{key}")["data"] == {"password": PASSWORD, "port": 2}
+
+
+def test_a_mount_gets_its_changed_values(server):
+    for description in ("first", "second"):
+        settles(server, entry("sys/mounts/described", {"description": description}, type="kv"))
+        assert server.read("sys/mounts")["described/"]["description"] == description
+    settles(server, initial("sys/mounts/described", {"description": "third"}, config={"max_lease_ttl": "1h"}))
+    assert server.read("sys/mounts")["described/"]["description"] == "second"
+
+
+def test_a_value_is_sent_again_after_a_write_with_an_unknown_outcome(server, monkeypatch):
+    settles(server, user("gus", PASSWORD), user("hal", PASSWORD))
+    set_password(server, "hal", OWN)
+    send = writing.Write.send
+
+    def send_and_lose_the_response(write):
+        send(write)
+        raise OutcomeUnknown("no response")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(writing.Write, "send", send_and_lose_the_response)
+        with pytest.raises(ModuleFailed, match="no response"):
+            apply(server, user("gus", OTHER), user("hal", OTHER))
+    with pytest.raises(ModuleFailed, match="token_ttl"):
+        apply(server, user("hal", OTHER, token_ttl="soon"))
+    assert settles(server, user("gus", PASSWORD), user("hal", PASSWORD))["written"] == ["auth/userpass/users/gus"]
+    assert logs_in(server, "gus", PASSWORD)
+    assert logs_in(server, "hal", OWN)
+
+
+def test_the_record_has_only_salted_slow_hashes_of_existing_objects(server, monkeypatch):
+    mount = entry("sys/auth/brief", type="approle")
+    roles = [entry(f"auth/brief/role/{name}", {"role_id": name, "secret_id_ttl": 60}) for name in ("a", "b")]
+    settles(server, mount, *roles)
+    first, second = (recorded(server)[role["path"]]["secret_id_ttl"] for role in roles)
+    assert first != second
+    assert slow_hash.matches(first, "60")
+
+    iterations = []
+    derive = hashlib.pbkdf2_hmac
+
+    def counted(name, text, salt, count, **options):
+        iterations.append(count)
+        return derive(name, text, salt, count, **options)
+
+    monkeypatch.setattr(hashlib, "pbkdf2_hmac", counted)
+    assert not apply(server, *roles)["changed"]
+    assert iterations == [60_000] * len(roles)
+
+    settles(server, absent(roles[0]["path"]))
+    assert [path for path in recorded(server) if "brief" in path] == [roles[1]["path"]]
+    settles(server, absent(mount["path"]), allow_unmount=True)
+    assert "brief" not in json.dumps(recorded(server))
+
+
+@pytest.mark.parametrize("check", [True, False])
+@pytest.mark.parametrize(("granted", "missing"), [(["list"], "read"), (["read"], "update"), (["update"], "read")])
+def test_a_token_that_cannot_use_the_record_writes_nothing(server, granted, missing, check):
+    apply(server, user("ivy", PASSWORD))
+    everything = ("create", "read", "update")
+    token = token_with(server, {"auth/*": everything, record.PATH: granted})
+    with pytest.raises(ModuleFailed, match=f"Nothing was configured.*allows to {missing} holdfast-config/record"):
+        apply(server, entry("auth/approle/role/earlier"), user("ivy", OTHER), token=token, check=check)
+    assert not server.read("auth/approle/role/earlier")
+    assert logs_in(server, "ivy", PASSWORD)
+
+
+def test_the_documented_permissions_suffice(server, warnings):
+    server.request("DELETE", record.MOUNT_PATH)
+    rules = {"auth/*": ("create", "read", "update")}
+    settles(server, initial("auth/userpass/users/jo", {"password": PASSWORD}), token=token_with(server, rules))
+    rules[record.PATH] = ("create", "read", "update")
+    with pytest.raises(ModuleFailed, match=r"Nothing was configured.*allows to update sys/mounts/holdfast-config"):
+        apply(server, user("kim", PASSWORD), token=token_with(server, rules))
+    settles(server, user("kim", PASSWORD), token=token_with(server, {**rules, record.MOUNT_PATH: ["update"]}))
+    settles(server, user("kim", OTHER), token=token_with(server, rules))
+    only_read = token_with(server, {"auth/*": ["read"], record.PATH: ["read"]})
+    assert not apply(server, user("kim", OTHER), token=only_read)["changed"]
+    assert warnings == []
+
+
+def test_no_diff_or_message_shows_a_declared_or_stored_secret(server, warnings):
+    stored, declared = "stored-credential", "declared-credential"
+    private_key = "-----BEGIN PRIVATE KEY-----\nVALUE\n-----END PRIVATE KEY-----"
+
+    def entries(value):
+        objects = [
+            entry("auth/approle/role/shown", role_id=f"{value}-1"),
+            entry("auth/approle/role/part"),
+            entry("auth/approle/role/part/role-id", role_id=f"{value}-2"),
+            entry("identity/entity/name/robot", aliases={"approle": f"{value}-1"}, metadata={"API_Token": value}),
+            entry("identity/entity/name/keyed", metadata={"pem": private_key.replace("VALUE", value)}),
+        ]
+        if server.program != HOLDFAST:
+            connection = {"plugin_name": "mysql-database-plugin", "verify_connection": False}
+            objects += [
+                entry("sys/mounts/database", type="database"),
+                entry("sys/mounts/totp", type="totp"),
+                entry("database/config/a", **connection, connection_url=f"a:{value}@tcp(a)/", licence=value),
+                entry("totp/keys/a", url=f"otpauth://totp/{value}:b?secret=JBSWY3DPEHPK3PXP"),
+            ]
+        return objects
+
+    results = []
+    for value in (stored, declared):
+        results += [apply(server, *entries(value), check=True), settles(server, *entries(value))]
+    with pytest.raises(ModuleFailed) as failure:  # Another role has that ID.
+        apply(server, entry("auth/approle/role/copy", role_id=f"{declared}-1"))
+    with pytest.raises(ModuleFailed, match="did not store it as written") as conflict:
+        apply(server, *entries(stored)[:1], entry("auth/approle/role/shown/role-id", role_id=f"{stored}-3"))
+    text = json.dumps([results, warnings, failure.value.result, conflict.value.result])
+    assert "credential" not in text
+    assert "role_id: (hidden, written)" in text
+    forms = json.loads(server.read(record.PATH)["hashes"])
+    assert server.program == HOLDFAST or ":" in forms["totp/keys/a"]["url"], "a secret needs a slow hash"
+
+
+if LIVE:
+    LDAP = {name: value for name, value in used_vault.LDAP.items() if name != "bindpass"}
+    DATABASE = {"plugin_name": "postgresql-database-plugin", "connection_url": f"postgresql://{used_vault.NOWHERE}/a"}
+    # The mount, path and secret of each object that keeps its secret, its other fields, and a change.
+    SERVICES = [
+        ("auth/ldap", "config", "bindpass", LDAP, {"userattr": "uid"}),
+        ("auth/kerberos", "config/ldap", "bindpass", LDAP, {"userattr": "uid"}),
+        ("auth/radius", "config", "secret", {"host": "127.0.0.1"}, {"port": 2}),
+        ("mounts/database", "config/a", "password", DATABASE, {"allowed_roles": ["a"]}),
+        (
+            "mounts/kubernetes",
+            "config",
+            "service_account_jwt",
+            {"kubernetes_host": "https://a"},
+            {"kubernetes_host": "https://b"},
+        ),
+        ("mounts/ldap", "config", "bindpass", LDAP, {"userattr": "uid"}),
+    ]
+
+    def stored_text(server, folder):
+        """Return all values below a folder of the storage."""
+        texts = []
+        for name in server.read(f"sys/raw/{folder}?list=true")["keys"]:
+            if name.endswith("/"):
+                texts.append(stored_text(server, folder + name))
+            else:
+                texts.append(server.read(f"sys/raw/{folder}{name}")["value"])
+        return "".join(texts)
+
+    @pytest.mark.live
+    def test_the_credential_for_a_service_is_set_and_survives_its_rotation(tmp_path, warnings):
+        with SingleServer(LIVE, tmp_path, settings={"raw_storage_endpoint": True}) as server:
+            for mount, below, secret, fields, change in SERVICES:
+                table, kind = mount.split("/")
+                path = f"{mount.removeprefix('mounts/')}/{below}"
+                instructions = {"verify_connection": False} if kind == "database" else {}
+                values = {secret: PASSWORD, **instructions}
+                settles(server, entry(f"sys/{mount}", type=kind), entry(path, values, **fields))
+                folder = f"{table.replace('mounts', 'logical')}/{server.read(f'sys/{table}')[f'{kind}/']['uuid']}/"
+                assert PASSWORD in stored_text(server, folder), path
+                server.call(path, **fields, **instructions, **{secret: OWN})
+                settles(server, entry(path, values, **fields | change))
+                assert OWN in stored_text(server, folder), path
+
+            server.call("sys/auth/older", type="ldap")  # Its settings can be read before they are written.
+            result = settles(server, initial("auth/older/config", {"bindpass": PASSWORD}, **LDAP))
+            assert "bindpass: (hidden, written)" in result["diff"][0]["after"]
+        assert [text for text in warnings if "record" in text] == []
