@@ -64,14 +64,13 @@ class Run:
                 f"path{suggestion(unknown[0], paths)}"
             )
         for entry in self._mounts:
-            self.warnings += misplaced.check_mount(entry, self._table)
+            misplaced.check_mount(entry)
             mounts.check(mounts.compare(entry, self._table), self._table)
         future = self._future_table()
         for entry in self._objects:
             objects.check(entry, future)
             self.warnings += accessors.check(entry, future)
-            compare = functools.partial(self._compare, self.client, entry, future)
-            self.warnings += misplaced.check_object(entry, future, compare)
+            misplaced.check_object(entry, future)
         self._check_names(future)
         identity.check(self.client, self._objects, future)
         self._check_absent()

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from ....module_utils._base.errors import RaftError
-from ....module_utils._features.configure import entries, misplaced, mounts, pruning
+from ....module_utils._features.configure import entries, misplaced, pruning
 from ..._plan.run_inputs import RunInputs
 
 
@@ -19,7 +19,7 @@ def check_config(inputs: RunInputs) -> str:
     try:
         for entry in entries.parse(inputs.variables.value(variable) or []):
             if entry.is_mount:
-                mounts.declared(entry)
+                misplaced.check_mount(entry)
         variable = "holdfast_config_prune"
         paths = pruning.parse(inputs.variables.names(variable))
     except RaftError as exc:
@@ -29,17 +29,6 @@ def check_config(inputs: RunInputs) -> str:
             f"holdfast_config is not set, so holdfast_config_prune would delete everything below {', '.join(paths)}. "
             "Nothing was changed. If you want that, set holdfast_config to []"
         )
-    return ""
-
-
-def check_new_mounts(inputs: RunInputs) -> str:
-    """Refuse limits without effect in the mounts of a cluster that does not exist yet, and so has stored none."""
-    try:
-        for entry in entries.parse(inputs.variables.value("holdfast_config") or []):
-            if entry.is_mount:
-                misplaced.check_mount(entry, {})
-    except RaftError as exc:
-        return f"Nothing was changed, because holdfast_config is invalid: {exc}"
     return ""
 
 

@@ -3,12 +3,8 @@
 
 from __future__ import annotations
 
-import pytest
-
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.build import _configures
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 
 def test_an_upgrade_does_not_validate_the_configuration() -> None:
@@ -18,10 +14,8 @@ def test_an_upgrade_does_not_validate_the_configuration() -> None:
     assert first_error(run_inputs("upgrade", holdfast_config=config)) == ""
 
 
-def test_only_a_new_cluster_is_refused_before_it_is_built() -> None:
+def test_a_limit_without_effect_is_refused_before_anything_is_built() -> None:
     mount = {"type": "kv", "options": {"version": "2", "max_versions": "20"}}
-    build = run_inputs(holdfast_config=[{"path": "sys/mounts/team", "data": mount}])
-    assert first_error(build) == ""
-    assert _configures(build, JUDGED)
-    with pytest.raises(RaftError, match=r"Nothing was changed.*max_versions has no effect"):
-        _configures(build, {**JUDGED, "initialized": False})
+    error = first_error(run_inputs(holdfast_config=[{"path": "sys/mounts/team", "data": mount}]))
+    assert error.startswith("Nothing was changed")
+    assert "max_versions has no effect" in error
