@@ -5,7 +5,8 @@ breaking_changes:
     ``pagination_limit`` or ``list_scan_response_keys_filter_path``. ``status`` and the checks before an upgrade
     report that as a failure too. Use a token without that limit on those paths.
   - >-
-    export_config - on holdfast and OpenBao, the export needs to read the token's own policies. Give a narrow token
+    configure, export_config - on holdfast and OpenBao, pruning and the export need
+    to read the token's own policies. Give a narrow token
     ``read`` on ``auth/token/lookup-self``, and on ``sys/policies/acl/NAME`` for each of its policies, including
     ``default``.
   - >-

@@ -118,6 +118,17 @@ def test_a_limit_that_shortens_nothing_is_no_obstacle(limiting, tmp_path, rules)
     assert len(exported(limiting, token, tmp_path)) == len(pruned(limiting, token)) == 3
 
 
+def test_pruning_needs_to_read_the_policies_that_could_filter_a_list(server):
+    rules = {f"{ROLES}*": {"capabilities": ALL}, "sys/mounts": {"capabilities": ALL}, "sys/auth": {"capabilities": ALL}}
+    token = token_with(server, narrow=rules)
+    if server.program == HOLDFAST or not IS_VAULT:
+        with pytest.raises(ModuleFailed, match="Give it read on sys/policies/acl/default, sys/policies/acl/narrow"):
+            pruned(server, token)
+        own = {f"sys/policies/acl/{name}": {"capabilities": ["read"]} for name in ("default", "narrow")}
+        token = token_with(server, narrow={**rules, **own})
+    assert len(pruned(server, token)) == 3
+
+
 def test_pruning_in_a_namespace_reads_the_policies_where_the_token_is(openbao):
     openbao.call("a/sys/auth/approle", type="approle")
     for number in range(3):

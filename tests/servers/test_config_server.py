@@ -87,13 +87,12 @@ def test_pruning_keeps_declared_built_in_and_own_policies(server, settles):
     )
 
 
-def test_pruning_warns_if_the_token_cannot_see_its_policies(server, apply):
+def test_pruning_is_refused_if_the_token_cannot_see_its_policies(server, apply):
     rules = EVERYTHING + '\npath "auth/token/lookup-self" { capabilities = ["deny"] }'
     server.call(f"{POLICIES}/undeclared", policy=RULES)
-    result = apply(prune=[POLICIES], token=limited(server, rules), check=True)
-    assert f"{POLICIES}/undeclared" in result["deleted"]
-    (warning,) = result["warnings"]
-    assert "read on auth/token/lookup-self" in warning
+    with pytest.raises(ModuleFailed, match="read on auth/token/lookup-self"):
+        apply(prune=[POLICIES], token=limited(server, rules))
+    assert server.read(f"{POLICIES}/undeclared")
 
 
 @pytest.mark.parametrize(

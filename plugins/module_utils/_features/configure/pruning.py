@@ -63,6 +63,7 @@ def undeclared(
         named |= {f"{POLICIES}/{name}" for name in BUILT_IN_POLICIES}
     undeclared_paths = []
     lists = Lists(client)
+    lists.require_policies(directory)
     for path in _below(client, waiter, lists, directory):
         belongs_to_playbooks = path.rpartition("/")[2].startswith(OWN_PREFIX)
         if spelling(path) not in named and not belongs_to_playbooks:
