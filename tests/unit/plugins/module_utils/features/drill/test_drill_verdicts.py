@@ -289,8 +289,8 @@ def test_namespaces_are_read():
 @pytest.fixture
 def restored(tmp_path, monkeypatch):
     """Provide a temporary server that has the data `api`, and the data `upgraded` once the new version runs."""
-    server = types.SimpleNamespace(api=Api(), upgraded=Api(), status={"version": "2.6.2"}, restore=lambda: None)
-    server.reopen = lambda _program: vars(server).update(api=server.upgraded, status={"version": "2.7.0"})
+    server = types.SimpleNamespace(api=Api(), upgraded=Api(), version="2.6.2", restore=lambda: None)
+    server.reopen = lambda _program: vars(server).update(api=server.upgraded, version="2.7.0")
     monkeypatch.chdir(tmp_path)
     (tmp_path / inside.LOG).touch()
     monkeypatch.setattr(inside, "Server", lambda *_order: server)
