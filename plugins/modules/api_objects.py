@@ -77,7 +77,8 @@ options:
     description:
       - API paths, such as V(auth/userpass/users), below which every object that O(objects) does not name is deleted.
       - Mounts, built-in policies, the token's own policies and names that start with C(holdfast-) are never pruned.
-      - The token's policies are known only if it may read C(auth/token/lookup-self). Otherwise the module warns.
+      - To prune policies, the token must be able to read C(auth/token/lookup-self). On holdfast and OpenBao, all
+        pruning needs that, and to read the token's policies, because those can shorten a list.
     type: list
     elements: str
     default: []

@@ -209,7 +209,8 @@ def test_a_mount_is_tuned_in_place_and_removed_only_on_request(server, settles, 
     )
     removed = settles(absent("sys/mounts/team"), absent("team/metadata/a"), allow_unmount=True)
     assert (removed["deleted"], removed["warnings"]) == (["sys/mounts/team"], [])
-    assert "no mount serves team/metadata/a" in apply(absent("team/metadata/a"))["warnings"][0]
+    with pytest.raises(ModuleFailed, match="Nothing was configured: no mount serves team/metadata/a"):
+        apply(absent("team/metadata/a"))
 
 
 @pytest.mark.parametrize(

@@ -280,10 +280,9 @@ def test_an_object_that_the_token_cannot_see_does_not_count_as_absent(
     for path in ("unseen/a", "sys/mounts/unseen"):
         with pytest.raises(ModuleFailed, match=f"cannot tell whether {path} exists"):
             apply(server, absent(path), token=token, allow_unmount=True)
-    warnings: list[str] = []
-    monkeypatch.setattr(api_objects.QuietModule, "warn", lambda _module, text: warnings.append(text))
-    apply(server, absent("unsen/a"), absent("sys/mounts/gone"), absent("gone/a"))
-    assert [text.partition(",")[0] for text in warnings] == ["no mount serves unsen/a"]
+    assert not apply(server, absent("sys/mounts/gone"), absent("gone/a"))["changed"]
+    with pytest.raises(ModuleFailed, match="no mount serves unsen/a"):
+        apply(server, absent("unsen/a"), check=True)
 
 
 def test_a_limited_token_keeps_its_own_policy(server: SingleServer) -> None:

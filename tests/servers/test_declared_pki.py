@@ -131,7 +131,7 @@ def test_a_shortened_root_fails_if_the_token_could_not_read_the_limit(server):
         apply(server, ROOT_CA, token=token_for(server, "root-ca/*"))
 
 
-def test_a_later_difference_is_a_warning(server, warnings):
+def test_a_later_difference_is_refused(server):
     apply(server, *EXAMPLE, entry("sys/mounts/ssh", type="ssh"))
     server.call("ssh/config/ca", key_type="ed25519")
     server.call(ROOT_CA["path"], common_name="Other", issuer_name="other", key_type="ec")
@@ -142,8 +142,9 @@ def test_a_later_difference_is_a_warning(server, warnings):
         (INTERMEDIATE, {"signed_by": "root-ca/issuer/other", "not_after": "2099-01-01T00:00:00Z"}),
         (entry("ssh/config/ca"), {"key_type": "rsa"}),
     ):
-        assert not apply(server, changed(declared, **differences))["changed"]
-        assert [name for name in differences if f" {name} (is " not in warnings[-1]] == []
+        with pytest.raises(ModuleFailed, match="Nothing was configured") as failure:
+            apply(server, changed(declared, **differences))
+        assert [name for name in differences if f" {name} (is " not in failure.value.result["msg"]] == []
 
 
 def test_an_export_applies_to_an_empty_cluster_or_lists_what_it_needs(server, warnings, tmp_path):

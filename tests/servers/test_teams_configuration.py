@@ -206,6 +206,8 @@ def test_a_policy_names_an_auth_method_by_its_path(server: SingleServer, warning
         apply(server, policy)
     apply(server, entry(policy["path"], policy=read(server, policy["path"])["policy"]))
     assert "no auth method has the accessor auth_kubernetes_" in warnings[-1]
+    with pytest.raises(ModuleFailed, match="own-namespace would not deny apps/data/"):
+        apply(server, entry(policy["path"], policy=read(server, policy["path"])["policy"].replace('"read"', '"deny"')))
 
 
 @pytest.mark.parametrize(

@@ -13,9 +13,9 @@ import dataclasses
 import re
 import typing as t
 
-from ..._base import kv
+from ..._base import hcl, kv
 from ..._base.errors import RaftError
-from .entries import Entry, Fields, texts_in
+from .entries import POLICIES, Entry, Fields, texts_in
 from .mounts import Table, containing
 
 _BEFORE = r"(?<=identity\.entity\.aliases\.)"
@@ -40,7 +40,7 @@ def _replaced(value: t.Any, pattern: re.Pattern[str], replace: t.Callable[[re.Ma
 def check(entry: Entry, table: Table) -> list[str]:
     """Raise RaftError if a template names a path that is no auth method in `table`.
 
-    Return a warning for each unknown accessor.
+    Return a warning for each unknown accessor. Raise RaftError if a policy's rule that denies has one.
     """
     text = "\n".join(texts_in(_fields(entry, table)))
     for path in BY_PATH.findall(text):
@@ -51,6 +51,13 @@ def check(entry: Entry, table: Table) -> list[str]:
     known = {mount.get("accessor") for mount in table.values()}
     unknown = set(BY_ACCESSOR.findall(text)) - known
     advice = "so that template never has a value; name the method by its path, such as auth/oidc"
+    if unknown and entry.path.startswith(f"{POLICIES}/"):
+        for rule in hcl.blocks(hcl.salvage(entry.data["policy"])[0], "path"):
+            names = unknown.intersection(BY_ACCESSOR.findall(rule.label))
+            if names and "deny" in hcl.all_values(rule.body, "capabilities", "policy"):
+                raise RaftError(
+                    f"{entry.path} would not deny {rule.label}: no auth method has the accessor {min(names)}, {advice}"
+                )
     return [f"{entry.path}: no auth method has the accessor {name}, {advice}" for name in sorted(unknown)]
 
 

@@ -71,16 +71,13 @@ def undeclared(
     return undeclared_paths
 
 
-def own_policies(client: Client, warnings: list[str]) -> set[str]:
+def own_policies(client: Client) -> set[str]:
     """Return the paths of the policies of the client's token. Deleting one could lock the operator out."""
     try:
         token = client.get("auth/token/lookup-self").data
-    except Forbidden:
-        warnings.append(
-            "the token of this run cannot see which policies it has, so pruning does not spare them; declare them, "
-            "or give it read on auth/token/lookup-self"
-        )
-        return set()
+    except Forbidden as exc:
+        exc.args = (f"pruning must spare the policies of its own token, and cannot see which those are; {exc}",)
+        raise
     names = list(token.get("policies") or ())
     names += token.get("identity_policies") or ()
     return {f"{POLICIES}/{name}" for name in names}

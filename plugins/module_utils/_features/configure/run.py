@@ -198,7 +198,7 @@ class Run:
     def _check_absent(self) -> None:
         """Check the absent entries for which no mount was found.
 
-        Raise RaftError if the token may just be unable to see that mount.
+        Raise RaftError if that mount has no entry either, or if the token may just be unable to see it.
         """
         absent = {}
         for entry in self.entries:
@@ -216,8 +216,8 @@ class Run:
         declared: mounts.Table = {mounts.prefix_of(entry): {} for entry in self._mounts}
         for path in unserved:
             if not mounts.containing(declared, absent[path]):
-                self.warnings.append(
-                    f"no mount serves {path}, so nothing is deleted there; check its spelling, or remove its entry"
+                raise RaftError(
+                    f"no mount serves {path}, so nothing can be deleted there; check its spelling, or remove its entry"
                 )
 
     def _check_names(self, table: mounts.Table) -> None:
@@ -294,7 +294,7 @@ class Run:
                 f"{REPLACE_ADVICE}"
             )
         if change.fixed:
-            self.warnings.append(f"{change.fixed_differences()}. {REPLACE_ADVICE}")
+            raise Refused(f"{change.fixed_differences()}. Declare those values instead. {REPLACE_ADVICE}")
         if self.wanted.resend_all and entry.write_only:
             self.warnings.append(
                 f"{entry.path} is not sent again, because that would generate a new key. {REPLACE_ADVICE}"
@@ -346,7 +346,7 @@ class Run:
                     f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune"
                 )
         prunes_policies = any(path.startswith(f"{POLICIES}/") for path in paths)
-        own_policies = pruning.own_policies(self.client, self.warnings) if prunes_policies else set()
+        own_policies = pruning.own_policies(self.client) if prunes_policies else set()
         for path in paths:
             if path in own_policies:
                 self.warnings.append(f"{path} is not pruned, because the token of this run has that policy")
