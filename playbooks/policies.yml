@@ -20,7 +20,7 @@
       register: holdfast_plan
       run_once: true
 
-    - name: Warn if the policies would reach a mount of your own
+    - name: Make sure that the policies reach no secret of your own
       holdfast.raft.snapshot_token:
         namespace: ""
         state: checked

@@ -31,7 +31,7 @@ options:
     type: str
   state:
     description:
-      - V(created) needs O(host) and O(policy). V(checked) only warns if C(holdfast/) is a mount of your own.
+      - V(created) needs O(host) and O(policy). V(checked) fails if C(holdfast/snapshot) is your own secret.
       - V(role) is private. It writes the token role C(holdfast-snapshot), and only warns if the server refuses.
       - V(permitted) is private. It returns RV(obstacle), and changes nothing.
     type: str
@@ -81,7 +81,7 @@ from http import HTTPStatus
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base import kv, server_texts
+from ..module_utils._base import server_texts
 from ..module_utils._base.errors import ApiError, Forbidden, NotFound, RaftError, Refused
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import capabilities, module_base
@@ -112,18 +112,9 @@ def prepare(leader: Client, policy: str, check_mode: bool) -> list[dict[str, str
     return [change.diff() for change in changes]
 
 
-def is_users_mount(leader: Client) -> bool:
-    """Return whether the mount for the job's record exists and holds something else. A denied request counts as no."""
+def has_users_secret(leader: Client) -> bool:
+    """Return whether the path of the job's record holds something else. A denied request counts as no."""
     with contextlib.suppress(Forbidden, NotFound):
-        mount = leader.get("sys/mounts").data.get(f"{record.MOUNT}/")
-        if mount is None:
-            return False
-        if mount["type"] not in kv.ENGINES or kv.version(mount) != 1:
-            return True
-        keys = leader.get(f"{record.MOUNT}/?list=true").data["keys"]
-        paths = [f"{record.MOUNT}/{key}" for key in keys]
-        if paths != [record.PATH]:
-            return True
         return not record.Record.parse(leader.get(record.PATH).data).is_ours
     return False
 
@@ -188,11 +179,10 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     params = module.params
     leader = module_base.cluster_of(module).leader()
     if params["state"] == "checked":
-        if is_users_mount(leader):
-            module.warn(
-                f"{record.MOUNT}/ is a mount of your own, and the policies holdfast-status and holdfast-snapshot give "
-                f"access to {record.PATH}, where scheduled snapshots keep their record. Move your mount, or keep no "
-                "secret at that path"
+        if has_users_secret(leader):
+            raise Refused(
+                f"{record.PATH} is a secret of your own, and the policies holdfast-status and holdfast-snapshot would "
+                "give access to it, because scheduled snapshots keep their record there. Nothing was changed. Move it"
             )
         return {"changed": False, "client_token": ""}
     if params["state"] == "role":

@@ -67,8 +67,10 @@ def clusters(tmp_path: pathlib.Path, archive: str) -> t.Iterator[Clusters]:
 def test_the_page_moves_a_cluster_to_holdfast_and_back(clusters: Clusters) -> None:
     pair = clusters("live", "holdfast", holdfast_node_tls_min_version="tls12")
     pair.build()
+    assert "The old cluster admits TLS 1.2" in pair.run(*CHECK, fails=True)
+    pair.new.variables["holdfast_node_tls_min_version"] = "tls13"
+    (pair.place / "hosts.yml").unlink()
     said = pair.run(*CHECK)
-    assert "WARNING: the old cluster admits TLS 1.2" in said
     assert "moves: " in said
     assert "equal in a copy that holdfast has opened" in said or not shutil.which("bwrap")
     assert not (pair.new.home / "migration").exists()

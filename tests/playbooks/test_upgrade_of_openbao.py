@@ -74,8 +74,9 @@ def test_the_advice_upgrades_and_grows_a_cluster_with_auto_unseal_and_a_non_vote
         prepare(cluster.session(), cluster.url("n1"))
         cluster.use_hosts(*votes, "n5")
         cluster.variables["holdfast_release"] = str(release(LIVE, tmp_path))
+        refusal = " ".join(cluster.play("upgrade", "--check", fails=True).output.split())
+        follow_advice(cluster, re.search(r"Turn the cleanup off .*?To turn it off: (.*?=false)", refusal)[1])
         preview = cluster.play("upgrade", "--check").output
-        follow_advice(cluster, re.search(r'Turn the cleanup off .*?To turn it off: ([^"\n]+)', preview)[1])
         upgrade_first = re.search(r'grow only after this upgrade: ([^"\n]+)', preview)[1]
 
         # The advice must also help an operator who reads it only after the failure.

@@ -286,9 +286,9 @@ def test_snapshots_reach_s3_and_a_wrong_key_is_reported(job: ScheduledJob, endpo
 
 @pytest.mark.gate
 @any_product
-def test_a_users_own_mount_at_the_path_of_the_record_causes_a_warning(job: ScheduledJob) -> None:
+def test_a_users_own_secret_at_the_path_of_the_record_is_not_exposed(job: ScheduledJob) -> None:
     def is_users() -> bool:
-        return snapshot_token.is_users_mount(
+        return snapshot_token.has_users_secret(
             Client(job.server.url, Settings(token=job.server.token, user_urls=(job.server.url,)))
         )
 
@@ -296,9 +296,9 @@ def test_a_users_own_mount_at_the_path_of_the_record_causes_a_warning(job: Sched
     assert not is_users()
     job.server.request("POST", "holdfast/snapshot", {"password": "own"}).raise_for_status()
     assert is_users()
-    assert "holdfast/ is a mount of your own" in job.server.play("policies")
+    assert "holdfast/snapshot is a secret of your own" in job.server.play("policies", fails=True)
     job.server.request("DELETE", "sys/mounts/holdfast").raise_for_status()
     assert not is_users()
     job.server.request("POST", "sys/mounts/holdfast", {"type": "kv", "options": {"version": "2"}}).raise_for_status()
-    assert is_users()
+    assert not is_users()
     job.server.request("DELETE", "sys/mounts/holdfast").raise_for_status()

@@ -22,6 +22,8 @@ from .inventory.unseen import UnseenVariables, import_warnings
 from .inventory.values import Variables
 from .run_inputs import RunInputs
 
+NEVER_BLOCKED = ("status", "unseal", "seal", "snapshot")  # A cluster may need them at once.
+
 
 @dataclasses.dataclass(frozen=True)
 class TaskVariables:
@@ -36,7 +38,7 @@ class TaskVariables:
     def check(self, inputs: RunInputs, names: t.Collection[str]) -> None:
         """Warn about ignored variables.
 
-        Raise RaftError if one is misspelt or invalid, or if one in `names` cannot be templated for a host of the play.
+        Raise RaftError if one is misspelt, invalid or misplaced, or if one in `names` cannot be templated for a host.
         """
         run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
         if error := refusal_of(run_variables):
@@ -46,7 +48,10 @@ class TaskVariables:
         for host, variables in self._of_hosts(hosts):
             if error := refusal(host_errors(variables)):
                 raise RaftError(f"the variables of the host {host}: {error}")
-        for warning in import_warnings(self.import_variables):
+        ignored = import_warnings(self.import_variables)
+        if ignored and inputs.playbook.name not in NEVER_BLOCKED:
+            raise RaftError(refusal(ignored))
+        for warning in ignored:
             self.warn(warning)
         # A direct call has no playbook of the user's, but a site.yml in the working directory would get these
         # variables.

@@ -44,15 +44,24 @@ def _admits(client: Client) -> bool | None:
     return True
 
 
-def warnings(old: Admissions, new: Admissions) -> list[str]:
-    """Return a line for the report if an old server may admit TLS 1.2 and a new one may not."""
-    if all(new.values()) or all(admits is False for admits in old.values()):
+def _locks_out(old: Admissions, new: Admissions) -> bool:
+    return any(old.values()) and False in new.values()
+
+
+def refusal(old: Admissions, new: Admissions) -> str:
+    """Return the reason against the move if an old server admits TLS 1.2 and a new one does not, or ""."""
+    if not _locks_out(old, new):
+        return ""
+    return (
+        "The old cluster admits TLS 1.2 and the new one does not, which would lock out clients without TLS 1.3, such "
+        f"as vault-java-driver 6.2. {_REMEDY}. If you have none, set it to tls13"
+    )
+
+
+def notes(old: Admissions, new: Admissions) -> list[str]:
+    """Return a line for the report if it is unknown whether the move locks out clients."""
+    if all(new.values()) or all(admits is False for admits in old.values()) or _locks_out(old, new):
         return []
-    if any(old.values()) and False in new.values():
-        return [
-            "WARNING: the old cluster admits TLS 1.2 and the new one does not, which locks out clients without TLS "
-            f"1.3, such as vault-java-driver 6.2. {_REMEDY}"
-        ]
     unknown_urls = [url for url, admits in {**old, **new}.items() if admits is None]
     return [
         f"note: TLS 1.2 could not be tested at {', '.join(unknown_urls)}, so the move may lock out clients without "

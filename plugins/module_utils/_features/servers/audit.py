@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import typing as t
 
@@ -65,7 +66,7 @@ def compare(
     return warnings
 
 
-def check_without_leader(blocks: Blocks) -> None:
+def check_uncompared(blocks: Blocks) -> None:
     """Refuse a block that no OpenBao server has yet, while it cannot be compared with the enabled devices."""
     added = [set(host["added"]) for host in blocks.values()]
     if not added:
@@ -74,8 +75,9 @@ def check_without_leader(blocks: Blocks) -> None:
     if paths:
         raise Refused(
             f"holdfast_audit adds or changes the audit device {', '.join(sorted(paths))}, and the enabled devices "
-            "cannot be read without a leader and a token. A conflict with them would keep OpenBao from electing a "
-            "leader. Bring the cluster into service without this change first. If the change is the repair, set "
+            "cannot be read without a leader and a token that may read sys/audit. A conflict with them would keep "
+            "OpenBao from electing a leader. Bring the cluster into service without this change first, and run the "
+            "playbook policies to update holdfast-members. If the change is the repair, set "
             f"{overrides.AUDIT_CONFLICT.setting}. Nothing was changed"
         )
 
@@ -91,18 +93,15 @@ def check_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObse
     for entry in params["hosts"]:
         if entry["state"] and entry["audit_blocks"]:
             audit_blocks[entry["node_id"]] = entry["audit_blocks"]
-    if observed.view is None or observed.view.leader is None:
+    leader = observed.view.leader if observed.view else None
+    enabled = None
+    if leader:
+        with contextlib.suppress(Forbidden):
+            enabled = cluster.leader().get("sys/audit").data
+    if leader is None or enabled is None:
         if product == OPENBAO:
             with overrides.checking(overrides.AUDIT_CONFLICT, is_overridden(params, overrides.AUDIT_CONFLICT)):
-                check_without_leader(audit_blocks)
+                check_uncompared(audit_blocks)
         return
-    try:
-        enabled = cluster.leader().get("sys/audit").data
-    except Forbidden:
-        module.warn(
-            "the token may not read sys/audit, so holdfast_audit was not compared with the enabled devices. A changed "
-            "device stops OpenBao from electing a leader. Run the playbook policies to update holdfast-members"
-        )
-        return
-    for warning in compare(wanted, product, enabled, audit_blocks, observed.view.leader.node_id):
+    for warning in compare(wanted, product, enabled, audit_blocks, leader.node_id):
         module.warn(warning)

@@ -79,6 +79,9 @@ class Examination:
         report = report or clusters.check(self._target, types, None)
         audit = AuditMove.of(old, new, KINDS[self._target], report)
         refusals = [*self._refusals, *audit.refusals(), conversion.refusal(report)]
+        admissions = (report.get("admits_tls12", {}), target.get("admits_tls12", {}))
+        if new.variables.text("holdfast_node_tls_min_version") != "tls13":
+            refusals.append(tls12.refusal(*admissions))
         reasons = [refusal.rstrip(".") for refusal in refusals if refusal]
         return {
             "summary": [
@@ -86,7 +89,7 @@ class Examination:
                 *conversion.describe(report),
                 *self._notes,
                 *audit.notes(),
-                *tls12.warnings(report.get("admits_tls12", {}), target.get("admits_tls12", {})),
+                *tls12.notes(*admissions),
                 "stop all writers first: a write between the last snapshot and the stop of the old cluster does not "
                 "move",
             ],

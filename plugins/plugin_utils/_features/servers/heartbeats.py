@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The warnings before a run in which OpenBao's servers cannot send heartbeats to their leader.
+"""The check before a run in which OpenBao's servers cannot send heartbeats to their leader.
 
 Autopilot never promotes such a server, and may remove it. See mixed_versions.py for the cause.
 """
@@ -29,8 +29,11 @@ TURN_OFF = (
 )
 
 
-def warn(inputs: RunInputs, run_module: RunModule, preflight: Preflight, starting: t.Sequence[str]) -> None:
-    """Warn of what autopilot would do if the versions are mixed once the servers of the hosts `starting` run."""
+def check(inputs: RunInputs, run_module: RunModule, preflight: Preflight, starting: t.Sequence[str]) -> None:
+    """Warn of what autopilot would do if the versions are mixed once the servers of the hosts `starting` run.
+
+    Raise RaftError if the run would begin to mix them, and autopilot would then remove working servers.
+    """
     is_openbao = preflight["product"] == OPENBAO.name
     if not is_openbao or not preflight["initialized"]:
         return
@@ -49,6 +52,10 @@ def warn(inputs: RunInputs, run_module: RunModule, preflight: Preflight, startin
         cleanup_warning = _not_checked(str(exc))
     else:
         cleanup_warning = _cleanup_warning(inputs, preflight, info)
+        # A run that finishes the upgrade ends the danger.
+        begins_to_mix = not condition and not breaks_heartbeats(preflight["versions"])
+        if begins_to_mix and _removes_servers(inputs, preflight, info):
+            raise RaftError(f"Nothing was changed, because {cleanup_warning}")
         leader_versions = [node["version"] for node in info["nodes"] if node["is_leader"]] or leader_versions
     if cleanup_warning:
         inputs.warn(f"{condition}{cleanup_warning}")
@@ -73,13 +80,28 @@ def _has_unknown_program(inputs: RunInputs, hosts: t.Sequence[str]) -> bool:
     return not all(inputs.registered(host).program.get("is_known") for host in hosts)
 
 
-def _cleanup_warning(inputs: RunInputs, preflight: Preflight, info: ClusterInfo) -> str:
-    """Return the warning about cleanup_dead_servers, or "" if it is off or the leader has no followers."""
+def _non_voters(inputs: RunInputs, preflight: Preflight) -> dict[str, bool]:
+    """Return whether each member is a non-voter after the run, by its node ID."""
     is_non_voter = {node_id: role == NON_VOTER for node_id, role in preflight["roles"].items()}
     for host in preflight["joining"]:
         member = inputs.members[host]
         is_non_voter[member.node_id] = member.non_voter
-    if len(is_non_voter or inputs.members) == 1:
+    return is_non_voter
+
+
+def _removes_servers(inputs: RunInputs, preflight: Preflight, info: ClusterInfo) -> bool:
+    """Return whether autopilot would remove a follower that sends no heartbeats."""
+    settings = info["autopilot"]
+    is_non_voter = _non_voters(inputs, preflight)
+    if len(is_non_voter or inputs.members) == 1 or not settings.get("cleanup_dead_servers"):
+        return False
+    is_protected = 0 < len(is_non_voter) <= settings["min_quorum"] and not any(is_non_voter.values())
+    return not is_protected
+
+
+def _cleanup_warning(inputs: RunInputs, preflight: Preflight, info: ClusterInfo) -> str:
+    """Return the warning about cleanup_dead_servers, or "" if it is off or the leader has no followers."""
+    if len(_non_voters(inputs, preflight) or inputs.members) == 1:
         return ""
     settings = info["autopilot"]
     if "cleanup_dead_servers" not in settings:
@@ -93,7 +115,7 @@ def _cleanup_warning(inputs: RunInputs, preflight: Preflight, info: ClusterInfo)
         f"cleanup_dead_servers is on, and {CAUSE}. If the versions stay mixed for "
         f"{settings['dead_server_last_contact_threshold']}, autopilot takes working servers for dead"
     )
-    if 0 < len(is_non_voter) <= min_quorum and not any(is_non_voter.values()):
+    if not _removes_servers(inputs, preflight, info):
         return (
             f"{danger}. Only min_quorum ({min_quorum}) keeps it from removing them, so finish the upgrade before you "
             "add a server"

@@ -124,7 +124,7 @@ def test_another_transit_key_needs_its_override(build, options, error):
     [
         ((200, {"data": {}}), "", ""),
         ((200, {"data": {"file/": DEVICE}}), "file/.*Nothing was changed", "file/.*Nothing was changed"),
-        ((403, ["permission denied"]), "", ""),  # Released policies lack the permission, so this is a warning.
+        ((403, ["permission denied"]), "a token that may read sys/audit", ""),
         ((500, ["it broke"]), "it broke", "it broke"),
         (None, "cannot be read without a leader", ""),
     ],

@@ -107,10 +107,10 @@ class HostPackage:
     def _compare_checksum(self, installation: installations.Installation, algorithm: str, value: str) -> None:
         if algorithm == "sha256" and "://" not in value and installation.checksum not in ("", value):
             version = installation.package.version
-            self.warn(
-                f"{installation.product.name} {version} stays installed, although it came from a file with the "
-                f"checksum {installation.checksum}, which is not holdfast_release_checksum. To install another build, "
-                f"add something to the version in the name of its file, such as {version}+2"
+            raise RaftError(
+                f"the installed {installation.product.name} {version} came from a file with the checksum "
+                f"{installation.checksum}, which is not holdfast_release_checksum. Nothing was changed. Correct the "
+                f"checksum. To install another build, add something to the version in its name, such as {version}+2"
             )
 
     def _own_server(self) -> Package:

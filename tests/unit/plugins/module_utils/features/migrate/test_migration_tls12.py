@@ -54,8 +54,8 @@ def test_a_stopped_server_is_unknown_and_a_plain_one_is_left_out(tls):
 @pytest.mark.parametrize(
     ("old", "new", "levels"),
     [
-        ([True], [False], ["WARNING"]),
-        ([False, None, True], [True, False], ["WARNING"]),
+        ([True], [False], ["refusal"]),
+        ([False, None, True], [True, False], ["refusal"]),
         ([True], [True], []),
         ([False], [False], []),
         ([False], [None], []),
@@ -67,9 +67,12 @@ def test_a_stopped_server_is_unknown_and_a_plain_one_is_left_out(tls):
     ],
 )
 def test_only_a_possible_loss_is_reported(old, new, levels):
-    lines = tls12.warnings(
+    admissions = (
         {f"old{number}": admits for number, admits in enumerate(old)},
         {f"new{number}": admits for number, admits in enumerate(new)},
     )
+    lines = tls12.notes(*admissions)
+    if refusal := tls12.refusal(*admissions):
+        lines.append(f"refusal: {refusal}")
     assert [line.partition(":")[0] for line in lines] == levels
     assert all("holdfast_node_tls_min_version: tls12" in line for line in lines)

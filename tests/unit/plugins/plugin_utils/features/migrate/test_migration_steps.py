@@ -929,13 +929,15 @@ def test_only_a_conversion_needs_more_of_the_controller(tmp_path, monkeypatch, s
     assert not world.called("old raft_snapshot")
 
 
-def test_the_loss_of_tls12_is_a_warning_and_the_move_goes_on(tmp_path):
+def test_the_loss_of_tls12_needs_the_operators_choice(tmp_path):
     world = World(tmp_path)
     world.answers["old migration_check"] = {"admits_tls12": {"https://old1:8200": True}}
     world.answers["new migration_target"] = {"admits_tls12": {"https://new1:8200": False}}
-    world.run()
+    with pytest.raises(RaftError, match=r"The old cluster admits TLS 1\.2 and the new one does not"):
+        world.run()
     assert world.called("new migration_target")[0]["probe_tls"]
-    assert any(line.startswith("WARNING: the old cluster admits TLS 1.2") for line in world.said)
+    assert not world.out_of_service
+    world.run(holdfast_node_tls_min_version="tls13")
     assert world.stage == "done"
 
 

@@ -49,25 +49,37 @@ def warnings_of(playbook="upgrade", host=None, preflight=None, leader=OLD, **var
 
 @pytest.mark.parametrize("check_mode", [False, True])
 @pytest.mark.parametrize("playbook", ["build", "grow", "upgrade", "rotate_certificates", "rolling_restart"])
-def test_every_playbook_warns_of_the_cleanup(playbook, check_mode):
-    (warning,) = warnings_of(playbook, check_mode=check_mode)
-    assert REMOVES in warning
-    assert "-cleanup-dead-servers=false" in warning
+def test_no_playbook_begins_to_mix_the_versions_while_the_cleanup_would_remove_servers(playbook, check_mode):
+    with pytest.raises(RaftError, match=f"^Nothing was changed.*{REMOVES}.*-cleanup-dead-servers=false$"):
+        warnings_of(playbook, check_mode=check_mode)
+
+
+def cleanup_text(*arguments, **options):
+    """Return the first warning, or the refusal."""
+    try:
+        return warnings_of(*arguments, **options)[0]
+    except RaftError as exc:
+        return f"refused: {exc}"
 
 
 @pytest.mark.parametrize(
-    ("arguments", "text"),
+    ("arguments", "text", "is_refused"),
     [
-        ({"preflight": {"versions": [OLD, NEW], "restarting": ["n1"]}}, REMOVES),
-        ({"autopilot": {**ON, "min_quorum": 4}}, "Only min_quorum (4) keeps"),
-        ({"autopilot": {**ON, "min_quorum": 4}, "preflight": {"roles": {**THREE_VOTERS, "n4": "non_voter"}}}, REMOVES),
-        ({"preflight": JOINING}, REMOVES),
-        ({"autopilot": {}}, "not checked: sys/storage/raft/autopilot/configuration cannot be read"),
+        ({"preflight": {"versions": [OLD, NEW], "restarting": ["n1"]}}, REMOVES, False),
+        ({"autopilot": {**ON, "min_quorum": 4}}, "Only min_quorum (4) keeps", False),
+        (
+            {"autopilot": {**ON, "min_quorum": 4}, "preflight": {"roles": {**THREE_VOTERS, "n4": "non_voter"}}},
+            REMOVES,
+            True,
+        ),
+        ({"preflight": JOINING}, REMOVES, True),
+        ({"autopilot": {}}, "not checked: sys/storage/raft/autopilot/configuration cannot be read", False),
     ],
     ids=["resumed", "protected", "non-voter", "one voter more", "denied"],
 )
-def test_the_warning_says_what_the_cleanup_can_do(arguments, text):
-    assert text in warnings_of(**arguments)[0]
+def test_the_message_says_what_the_cleanup_can_do(arguments, text, is_refused):
+    message = cleanup_text(**arguments)
+    assert (text in message, message.startswith("refused")) == (True, is_refused)
 
 
 def test_a_failed_request_is_not_checked(monkeypatch):
@@ -113,19 +125,24 @@ def test_a_new_host_should_wait_for_the_upgrade(arguments):
 
 
 @pytest.mark.parametrize(
-    ("program", "variables", "is_conditional"),
+    ("program", "variables", "start"),
     [
-        ({"version": NEW}, {}, [False]),
-        ({"version": NEW}, {"holdfast_force": True}, [False]),
-        ({}, {"holdfast_before_host": "package.yml"}, [True]),
-        ({"is_known": False}, {}, [True]),
-        ({}, {"holdfast_before_host": "package.yml", "preflight": {"versions": [NEW]}}, []),
-        ({}, {}, []),
+        ({"version": NEW}, {}, "refused"),
+        ({"version": NEW}, {"holdfast_force": True}, "refused"),
+        ({}, {"holdfast_before_host": "package.yml"}, f"This matters {MAYBE}"),
+        ({"is_known": False}, {}, f"This matters {MAYBE}"),
     ],
 )
-def test_unmanaged_servers_get_the_warning_if_their_program_may_change(program, variables, is_conditional):
-    warnings = warnings_of("rolling_restart", unmanaged(**program), holdfast_service="openbao", **variables)
-    assert [MAYBE in warning for warning in warnings if REMOVES in warning] == is_conditional
+def test_unmanaged_servers_are_checked_if_their_program_may_change(program, variables, start):
+    message = cleanup_text("rolling_restart", unmanaged(**program), holdfast_service="openbao", **variables)
+    assert message.startswith(start)
+    assert REMOVES in message
+
+
+@pytest.mark.parametrize("variables", [{}, {"holdfast_before_host": "package.yml", "preflight": {"versions": [NEW]}}])
+def test_unmanaged_servers_that_cannot_be_mixed_get_no_warning(variables):
+    warnings = warnings_of("rolling_restart", unmanaged(), holdfast_service="openbao", **variables)
+    assert [warning for warning in warnings if REMOVES in warning] == []
 
 
 def test_the_host_of_an_unmanaged_server_tells_its_node_id():

@@ -105,10 +105,11 @@ def test_a_list_of_checksums_is_needed_only_to_copy_a_file(offline, tmp_path):
         offline(path, f"sha256:{SITE}/sums", {"archive_for": ""})
 
 
-def test_a_wrong_checksum_is_reported_without_a_download(offline, prefix):
+def test_a_wrong_checksum_is_refused_without_a_download(offline, prefix):
     (prefix / "openbao-2.6.2/.checksum").write_text(KEY)
     assert not offline("openbao 2.6.2", f"sha256:{KEY}").warn.called
-    assert KEY in offline("openbao 2.6.2", f"sha256:{OLD_KEY}").warn.call_args.args[0]
+    with pytest.raises(RaftError, match=f"{KEY}, which is not holdfast_release_checksum"):
+        offline("openbao 2.6.2", f"sha256:{OLD_KEY}")
     with pytest.raises(RaftError, match="64 hexadecimal digits"):
         offline("openbao 2.6.2", "sha256:12")
 
