@@ -3,7 +3,7 @@
 # Stops the cluster's servers and deletes their data, configuration, keys, certificates and database tables. This cannot
 # be undone, so holdfast_clean must be the cluster's name; an inventory of test clusters may set it. Another group may
 # use the same directories on the controller, so keys and certificates there are deleted only if they are known to
-# belong to this cluster.
+# belong to this cluster. A copy of the keys stays in holdfast_old_keys_dir, except for a local test cluster.
 #
 # Decisions: plugins/plugin_utils/_features/clean/, starting with playbooks.py
 # Keys of holdfast_plan: plan.py there, and the types that it extends

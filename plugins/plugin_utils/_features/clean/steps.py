@@ -113,9 +113,11 @@ def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: CleanP
     if paths.certificates.issued_by_us:
         certified = [vars(member) for member in inputs.servers(removed_hosts).values()]
     unknown_urls = _unknown_urls(inputs, nodes)
-    needed_keys = []
-    if unknown_urls or _has_snapshots(inputs):
-        needed_keys = [shares, paths.seal_key, paths.previous_seal_key]
+    needed_keys = [shares, paths.seal_key, paths.previous_seal_key]
+    if shares and not os.path.lexists(shares):  # A killed run may have left the only keys under that name.
+        needed_keys[0] = f"{shares}.pending"
+    if not unknown_urls and not _has_snapshots(inputs):
+        needed_keys = [path for path in needed_keys if not _is_test_key(inputs, path)]
     saved = paths.unsaved("clean", needed_keys)
     backups = [copy["dest"] for copy in saved] + [backup for backup in map(paths.backup_of, needed_keys) if backup]
     return {
@@ -171,10 +173,11 @@ def _describe_saved(inputs: RunInputs, backups: t.Sequence[str], unknown_urls: t
             f"It is not known whether a server still runs at {', '.join(unknown_urls)}, so its keys were saved in "
             f"{' and '.join(backups)}. Keep these files until it is gone"
         )
-    if _has_snapshots(inputs) and (places := _key_places(inputs, backups)):
+    may_have_snapshots = bool(backups) or _has_snapshots(inputs)
+    if may_have_snapshots and (places := _key_places(inputs, backups)):
         sentences.append(
-            f"Each remaining snapshot opens only with the keys of its time. Keep {' and '.join(places)} until the last "
-            "snapshot is deleted"
+            f"Each snapshot opens only with the keys of its time. Keep {' and '.join(places)} until the last snapshot "
+            "is deleted, wherever it is stored"
         )
         if backups and not unknown_urls:
             sentences.append(f"The newest keys are in {' and '.join(backups)}")
@@ -225,6 +228,12 @@ def list_snapshot_keys(inputs: RunInputs, _run_module: RunModule, plan: Snapshot
             "restore it into a new cluster, give this file as holdfast_restore_shares_file"
         )
     return {"saved": saved, "notes": notes}
+
+
+def _is_test_key(inputs: RunInputs, path: str) -> bool:
+    """Return whether a key file is in the directory of a local test cluster. Other clusters' keys are always saved."""
+    directory = inputs.variables.path("holdfast_local_dir")
+    return bool(directory) and path.startswith(f"{directory}/")
 
 
 def _has_snapshots(inputs: RunInputs) -> bool:

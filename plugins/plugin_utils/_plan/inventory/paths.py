@@ -217,6 +217,7 @@ class ControllerPaths:
         stem = f"{self.old_keys}/before-{occasion}-{timestamp}"
         endings = {
             self.keys.shares_file: "keys.json",
+            f"{self.keys.shares_file}.pending": "keys.json",
             self.seal_key: "seal.key",
             self.previous_seal_key: PREVIOUS_KEY_FILE,
         }

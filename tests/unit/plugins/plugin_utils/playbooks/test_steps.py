@@ -632,8 +632,9 @@ def test_keys_that_a_silent_server_may_need_are_saved(tmp_path, error, port_stat
     hosts = {"n1": {"_holdfast_node_seen": {"done": done}}}
     node = {"url": URLS[0], "initialized": False, "error": error, "port_state": port_state}
     servers = Servers(raft_info={"nodes": [node]})
+    test_cluster = {"holdfast_home": str(tmp_path), "holdfast_local_dir": str(tmp_path)}
     for overrides in ({}, OVERRIDES):
-        run = run_inputs("clean", hosts=hosts, holdfast_home=str(tmp_path), **overrides)
+        run = run_inputs("clean", hosts=hosts, **test_cluster, **overrides)
         result = clean.list_controller_files(run, servers, {"key_user_urls": URLS[:1], "keeps": False})
         assert [copy["src"] for copy in result["saved"]] == [str(keys)] * is_saved
         assert (URLS[0] in result["saved_note"]) == is_saved

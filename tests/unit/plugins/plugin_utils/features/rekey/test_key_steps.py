@@ -137,9 +137,19 @@ def test_clean_keeps_a_state_directory_that_other_servers_use(home, left, delete
         ([], {"hosts": {"n1": {}, "n2": {"_hf_unscheduled": {"changed": True}}}}, True),
     ],
 )
-def test_clean_saves_the_keys_of_the_snapshots_that_remain(home, files, variables, saves):
+def test_clean_saves_the_keys_of_a_test_cluster_if_snapshots_remain(home, files, variables, saves):
     home.add(*KEYS, *files)
-    assert home.saved(home.clean(**variables)) == (list(KEYS) if saves else [])
+    result = home.clean(holdfast_local_dir=str(home.path), **variables)
+    assert home.saved(result) == (list(KEYS) if saves else [])
+
+
+@pytest.mark.parametrize("local_dir", ["", "servers"])
+@pytest.mark.parametrize("keys", [KEYS, ("secrets/init.json.pending",)])
+def test_clean_saves_the_keys_of_snapshots_that_it_cannot_see(home, keys, local_dir):
+    home.add(*keys)
+    result = home.clean(holdfast_local_dir=local_dir and f"{home.path}/{local_dir}")
+    assert home.saved(result) == list(keys)
+    assert f"Keep all files in {home.path}/old-keys " in result["saved_note"]
 
 
 def test_clean_names_an_earlier_copy_of_the_keys_that_the_snapshots_need(home):
