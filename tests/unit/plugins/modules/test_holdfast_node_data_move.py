@@ -4,11 +4,13 @@
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 
 import pytest
 
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import failing
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 
 OWN = json.dumps({"cluster_id": "c1", "node_id": "n1"})
@@ -77,3 +79,33 @@ def test_a_link_to_the_old_directory_is_no_change(tmp_path):
     host = installed(tmp_path, True, OWN, None)
     (tmp_path / "new").symlink_to("data")
     assert "data_dir_error" not in host.run("planned", restart=True, data_dir=str(tmp_path / "new"))
+
+
+@pytest.mark.parametrize("state", ["planned", "present"])
+@pytest.mark.parametrize("restart", [True, False])
+def test_a_copy_of_a_running_servers_data_is_refused(tmp_path, state, restart):
+    host = installed(tmp_path, True, OWN, OWN)
+    with pytest.raises(ModuleFailed, match=r"That copy lacks the writes .* Stop the server"):
+        host.run(state, restart=restart, data_dir=str(tmp_path / "new"))
+    assert host.calls() == []
+
+
+@pytest.mark.parametrize(
+    ("copied_log", "copied_at", "is_refused"),
+    [
+        pytest.param("one", 100, True, id="written after the copy"),
+        pytest.param(None, 100, True, id="a new file"),
+        pytest.param("one two", 100, False, id="a copy with rounded times"),
+        pytest.param("one two three", 300, False, id="the new directory is ahead"),
+    ],
+)
+def test_a_copy_from_before_the_stop_is_refused(tmp_path, copied_log, copied_at, is_refused):
+    host = installed(tmp_path, False, OWN, OWN)
+    (tmp_path / "data/a/log").write_text("one two")
+    if copied_log:
+        (tmp_path / "new/a/log").write_text(copied_log)
+    for directory, seconds in (("data", 200), ("new", copied_at)):
+        for path in (tmp_path / directory).rglob("*"):
+            os.utime(path, (seconds, seconds))
+    with failing("That copy lacks the writes" if is_refused else ""):
+        host.run("planned", restart=True, data_dir=str(tmp_path / "new"))
