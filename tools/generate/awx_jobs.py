@@ -190,8 +190,8 @@ JOBS = {
             Question(
                 "holdfast_remove",
                 "Servers to remove",
-                "Host names, separated by commas; empty: holdfast_remove in the inventory, or the members that it no "
-                "longer names.",
+                "Host names, separated by commas; empty: holdfast_remove in the inventory, or its retired hosts and "
+                "the dead members that it lacks.",
             ),
             Question(
                 "holdfast_wipe", "Stop and wipe them", "Empty: as in the inventory, or true.", choices=("true", "false")

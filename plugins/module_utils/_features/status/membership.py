@@ -250,7 +250,7 @@ def unknown_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
         elif any(member.api_address.rstrip("/") in host_urls for member in evidence.unmatched):
             remedy = "They share a host's API address, as behind a load balancer. Add each one with its own address"
         else:
-            remedy = "Add them, or remove them with the playbook shrink"
+            remedy = "Add them. To remove them, add their hosts to the group holdfast_retired, and run shrink"
         yield Diagnosis("", f"members that the inventory does not name: {', '.join(names)}", remedy)
 
 

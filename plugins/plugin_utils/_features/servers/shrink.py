@@ -50,6 +50,8 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         raise RaftError(f"{removals.problem}. Nothing was removed. {removals.remedy}")
     if not removals.stay:
         raise replacement.error(inputs, removals.leave)
+    leaving_servers = departures.find(inputs, run_module, info, removals)
+    _check_unnamed(inputs, info, removals, leaving_servers)
     if len(removals.stay) < 2 and len(info["members"]) > 2 and inputs.variables.text("holdfast_confirm") != inputs.name:
         raise RaftError(
             f"Of the {len(info['members'])} members of the cluster {inputs.name} only {''.join(removals.stay)} would "
@@ -58,7 +60,6 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         )
     wipes = inputs.variables.flag("holdfast_wipe", True)
     wiped = list(leavers) if wipes else []
-    leaving_servers = departures.find(inputs, run_module, info, removals)
     replaced = [] if wipes else _replaced_hosts(inputs, leaving_servers)
     steps_by_warning = _not_wiped(inputs, info, removals, [*wiped, *replaced])
     staying = [member["node_id"] for member in info["members"] if member["node_id"] not in removals.leave]
@@ -79,6 +80,21 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         "removal_steps": [step._asdict() for step in (*steps_by_warning.values(), *_rejoin_steps(inputs, replaced))],
         "still_listed": " ".join(filter(None, [_still_listed(inputs, replaced), _retired_in_vain(inputs)])),
     }
+
+
+def _check_unnamed(
+    inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, leaving_servers: Departures
+) -> None:
+    """Raise RaftError unless each member that would leave only because the inventory lacks it is known to be dead."""
+    alive = {server["name"] for server in leaving_servers["servers"] if server["is_alive"]}
+    alive.update(member["node_id"] for member in info["members"] if member.get("healthy") is not False)
+    names = ", ".join(node_id for node_id in removals.unnamed if node_id in removals.leave and node_id in alive)
+    if names:
+        raise RaftError(
+            f"{names}: not in the inventory group {inputs.group}, and not known to be dead. Nothing was removed. "
+            "Check that Ansible has read every source of the inventory. To remove a running member, put its host "
+            f"into the group {RETIRED}, or list it in the group {inputs.group} and name it in holdfast_remove"
+        )
 
 
 def _removes_leader(info: ClusterInfo, removals: removal.RemovalPlan) -> bool:

@@ -170,6 +170,22 @@ def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
     assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
 
 
+def with_dead_n4(*names: str) -> ModuleResult:
+    info = members(*names)
+    for member in info["members"]:
+        member["healthy"] = member["node_id"] != "n4"
+    return info
+
+
+@pytest.mark.parametrize("variables", [{}, {"check_mode": True}, OVERRIDES, {"holdfast_confirm": "holdfast"}])
+@pytest.mark.parametrize("healthy", [True, None])
+def test_shrink_keeps_a_running_member_that_the_inventory_lacks(healthy, variables):
+    info = members(*HOSTS, "n4")
+    info["members"][-1]["healthy"] = healthy
+    with pytest.raises(RaftError, match=r"^n4: not in the inventory group .* Nothing was removed.*holdfast_retired"):
+        shrink.shrink(run_inputs("shrink", **variables), Servers(raft_info=info), {})
+
+
 @pytest.mark.parametrize(
     ("there", "given", "leaving", "wiped"),
     [
@@ -184,7 +200,7 @@ def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
 def test_shrink_selects_the_servers_to_remove_and_wipe(
     there: tuple[str, ...], given: dict[str, t.Any], leaving: list[str], wiped: list[str]
 ) -> None:
-    found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=members(*there)), {})
+    found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=with_dead_n4(*there)), {})
     assert (found["leaving"], found["wiped"], found["asked"]) == (leaving, wiped, URLS)
     assert found["leaving_hosts"] == [host for host in leaving if host in HOSTS]
 
@@ -441,7 +457,7 @@ def test_shrink_says_to_delete_a_retired_host_whose_address_a_member_has() -> No
 def test_shrink_warns_about_data_that_stays(
     there: tuple[str, ...], given: dict[str, t.Any], warnings: list[str]
 ) -> None:
-    found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=members(*there)), {})
+    found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=with_dead_n4(*there)), {})
     assert [warning.partition(", so ")[0] for warning in found["removal_warnings"]] == [
         f"WARNING: {text}" for text in warnings
     ]

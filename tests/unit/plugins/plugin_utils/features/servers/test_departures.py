@@ -12,6 +12,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import with_direct_requests
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,
     Servers,
@@ -72,7 +73,6 @@ KEEPS_RUNNING = [
     pytest.param(NO_LOGIN, {}, id="failed login"),
     pytest.param({}, {"holdfast_wipe": False}, id="no wipe"),
     pytest.param({}, {}, id="limit"),
-    pytest.param(None, {}, id="not in the inventory"),
 ]
 
 
@@ -163,7 +163,7 @@ def test_a_server_that_has_sealed_itself_causes_no_failure(lab, cluster):
 @pytest.mark.parametrize("backends", [["n1"], ["n2"], ["n1", "n2", "n3"], ["n3"] * 9 + ["n1"]])
 @pytest.mark.parametrize("lags", [False, True])
 def test_nothing_is_sealed_through_a_load_balancer(lab, cluster, backends, lags):
-    shrink = Shrink(lab, cluster, None)
+    shrink = Shrink(lab, cluster, {})
     if lags:
         lab.nodes["n2"].stuck_at = cluster.index
     responders = itertools.cycle([lab.nodes[name].respond for name in backends])
@@ -196,6 +196,13 @@ def test_status_asks_a_retired_host_that_is_no_member(lab, cluster, is_member, e
     info = shrink.module("raft_info", probe=False)
     assert status._retired_states(shrink.run, shrink.module, info, ["n3"]) == expected
     assert sealed(lab) == []
+
+
+@pytest.mark.parametrize("is_sealed", [False, True])
+def test_a_running_member_that_the_inventory_lacks_stays(lab, cluster, is_sealed):
+    lab.nodes["n3"].sealed = is_sealed
+    with expecting("n3: not in the inventory group holdfast, and not known to be dead"):
+        Shrink(lab, cluster, None)
 
 
 def test_a_dead_member_adds_no_empty_address():
