@@ -28,6 +28,12 @@ def _rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
     return remedies.rejoin(evidence, server) if evidence.observed.leader else []
 
 
+def _stop_and_rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
+    """Return the commands for joining again, for a server that must stop before its removal."""
+    stop = remedies.systemctl(server, "stop")
+    return [stop, *(command for command in _rejoin(evidence, server) if command != stop)]
+
+
 def other_cluster(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a server that was initialised on its own, or that belongs to another cluster."""
     if not evidence.is_foreign(server):
@@ -146,9 +152,7 @@ def locked_out(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     if evidence.product == OPENBAO.name:
         remedy += ", and may still serve old secrets to old tokens"
     remedy += ". Then remove it from the cluster, move its data aside, and let it join again"
-    stop = remedies.systemctl(server, "stop")
-    later_commands = [command for command in _rejoin(evidence, server) if command != stop]
-    return Diagnosis(server.name, cause, remedy, [stop, *later_commands])
+    return Diagnosis(server.name, cause, remedy, _stop_and_rejoin(evidence, server))
 
 
 def _lacks_only_heartbeats(evidence: Evidence, server: ServerFacts) -> bool:
@@ -159,10 +163,14 @@ def _lacks_only_heartbeats(evidence: Evidence, server: ServerFacts) -> bool:
 
 
 def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
-    """Find a failing member that the leader looks for at an address that it no longer has."""
+    """Find a member that the others look for in vain at an address that it no longer has."""
     member = server.member
     expected = server.expected
-    if member is None or not _is_failing(server) or not expected.cluster_addr:
+    if member is None or not expected.cluster_addr:
+        return None
+    # A leader opens its own connections, so it stays healthy until it steps down.
+    is_cut_off = any(connection.server == server.name for connection in connections.broken_connections(evidence))
+    if not _is_failing(server) and not (member.leader and is_cut_off):
         return None
     is_same = endpoint(member.address) == endpoint(expected.cluster_addr)
     # The inventory need not give an unmanaged server's cluster address. A member that advertises another one has no API
@@ -172,7 +180,16 @@ def old_address(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     cause = f"{server.label} has moved: the cluster still knows it at {member.address}"
     if evidence.product == HOLDFAST.name and not server.service:
         return Diagnosis(server.name, cause, "Restart it with the inventory's address", [playbook("build")])
-    return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
+    if not member.leader:
+        return Diagnosis(server.name, cause, REJOIN, _rejoin(evidence, server))
+    cause += ". It can lead, but will get no log once another server leads"
+    view = evidence.observed.view or ClusterView(())
+    if view.healthy_voters - 1 < view.majority:
+        remedy = "The others have no quorum without it. Stop the cluster, and recover it at the new addresses"
+        recovery = remedies.recover_quorum(evidence, "the addresses have changed", recover_despite_quorum="true")
+        return Diagnosis(server.name, cause, remedy, [playbook("seal"), *recovery] if recovery else [])
+    remedy = "Stop it, so that another server leads. Then remove it, move its data aside, and let it join again"
+    return Diagnosis(server.name, cause, remedy, _stop_and_rejoin(evidence, server))
 
 
 def no_log(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:

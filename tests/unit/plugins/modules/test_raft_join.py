@@ -518,3 +518,11 @@ def test_keep_role_applies_only_to_a_member(cluster: FakeCluster, params: dict[s
     for check in (True, False):
         assert not run({**params, "keep_role": True, "non_voter": True}, check)["changed"]
     assert cluster.members["n2"].voter
+
+
+def test_no_server_joins_a_leader_that_has_moved(lab, joiner, params, monkeypatch):
+    leader = {"active_node": True, "api_address": lab.nodes["n1"].url, "cluster_address": "https://moved:8201"}
+    monkeypatch.setattr(lab.nodes["n1"], "_ha_nodes", lambda: [leader])
+    with pytest.raises(ModuleFailed, match=r"knows its leader n1 at .* its cluster_addr is https://moved:8201"):
+        run(params)
+    assert not joiner.initialized

@@ -63,6 +63,7 @@ OWN_CA = {"issues_certificates": True, "own_ca": "pki/ca.pem"}
 ROTATE = "rotate_certificates -e holdfast_rotate=ca_"
 TUNNEL = "https://127.0.0.1:8230"
 MOVED = {"member": {**DEAD, "address": "10.9.9.9:8201"}}
+MOVED_LEADER = {"member": {"address": "10.9.9.9:8201"}}
 UPGRADED = {"node": {"version": "2.6.2", "applied_index": 9}}
 LEAVE, MOVE = "shrink -e holdfast_remove=n3 -e holdfast_wipe=false", "(cd DATA_DIR && mkdir before-rejoin-"
 REJOIN = [LEAVE, "systemctl stop holdfast", MOVE, "build"]
@@ -134,6 +135,8 @@ def edited(node_id: str = "n3", **changes: object) -> dict[str, object]:
 
 
 BAO = {"product": "OpenBao"}
+MISSES_LEADER = cannot_reach()
+MISSES_LEADER["report"]["connections"]["https://10.9.9.9:8201"] = "Connection refused"
 NO_RECEIVER = {**VAULT, **audited(n3={"socket/": REFUSED})}
 NO_RESTART = ["restart_would_fail n3"]
 OLD_KEY = edited("n1", edited=False, seal_keys=["old"])
@@ -544,6 +547,17 @@ CASES = {
         ["old_address n3"],
         [LEAVE, "systemctl stop openbao", MOVE, "build"],
     ),
+    "a moved leader": (
+        {**BAO, "n1": MOVED_LEADER, "n2": MISSES_LEADER, "n3": MISSES_LEADER},
+        ["old_address n1"],
+        ["systemctl stop openbao", "shrink -e holdfast_remove=n1 -e holdfast_wipe=false", MOVE, "build"],
+    ),
+    "a moved leader that the quorum needs": (
+        {**BAO, "n1": MOVED_LEADER, "n2": MISSES_LEADER, "n3": SITES["n3"]},
+        ["old_address n1", "two_voters "],
+        ["seal", "recover_quorum"],
+    ),
+    "a leader that is still reached at its stored address": ({**BAO, "n1": MOVED_LEADER}, [], []),
     "moved, while autopilot calls it healthy": (
         {**VAULT, "n3": {"member": {"api_address": "", "address": "10.9.9.9:8201"}, "probe": {"behind": True}}},
         ["old_address n3"],

@@ -23,14 +23,15 @@ def member(stored: str, **inspection: object) -> dict[str, object]:
     return {"_holdfast_node_seen": {**seen, "raft_address": stored, **inspection}}
 
 
-def plan(hosts, playbook="build", statuses=(), **variables):
+def plan(hosts, playbook="build", statuses=(), info=None, **variables):
     """Return the commands in the plan's error, or None if there is none, and the warnings."""
     hosts = {f"n{number}": host or member(f"n{number}:8201") for number, host in enumerate(hosts, 1)}
     inputs = run_inputs(playbook, hosts=hosts, holdfast_cluster_name="holdfast", **variables)
     warnings = []
     inputs = dataclasses.replace(inputs, warn=warnings.append)
     try:
-        step(playbook, "plan")(inputs, Servers(raft_preflight=JUDGED, statuses={"nodes": statuses}), {})
+        servers = Servers(raft_preflight=JUDGED, statuses={"nodes": statuses}, raft_info=info)
+        step(playbook, "plan")(inputs, servers, {})
     except RaftError as exc:
         assert "Nothing was changed" in str(exc)
         commands = re.findall(r"(\w+)\.yml((?: (?:-e|--limit) \S+)*)", str(exc))
@@ -103,3 +104,27 @@ def test_a_cluster_with_a_leader_is_sealed_before_its_recovery(hosts):
 def test_a_leader_is_sealed_before_its_removal():
     commands, _warnings = plan([OLD, None, None], statuses=[{"url": "https://n1:8200", "is_leader": True}])
     assert commands == ["seal --limit n1", "shrink -e holdfast_remove=n1", "build"]
+
+
+EMPTY = {"_holdfast_node_seen": {"running": False, "has_data": False, "server": "Vault 2.0.1"}}
+MOVED_EARLIER = member("old:8201", restart=False, cluster_addr="https://n1:8201")
+
+
+@pytest.mark.parametrize("playbook", ["build", "grow"])
+@pytest.mark.parametrize("variables", [{}, {"check_mode": True}, {"holdfast_restart": False}, KEY_HOLDERS])
+def test_no_server_joins_an_only_server_that_has_moved(playbook, variables):
+    commands, _warnings = plan([MOVED_EARLIER, EMPTY, EMPTY], playbook, **variables)
+    assert commands == RECOVERY
+    assert plan([member("n1:8201", restart=False), EMPTY, EMPTY], playbook, **variables)[0] is None
+
+
+@pytest.mark.parametrize(("stored", "is_refused"), [("old:8201", True), ("n1:8201", False)])
+def test_a_moved_member_outside_the_limit_is_found_too(stored, is_refused):
+    info = {"members": [{"node_id": "n1", "address": stored}]}
+    commands, _warnings = plan([{"ansible_host": "n1"}, EMPTY], "grow", info=info, limit=["n2"])
+    assert bool(commands) == is_refused
+
+
+def test_only_existing_servers_are_sealed_before_the_recovery():
+    commands, _warnings = plan([MOVED_EARLIER, EMPTY], statuses=[{"url": "https://n1:8200", "is_leader": True}])
+    assert commands == ["seal --limit n1", *RECOVERY]
