@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ...module_utils._base.address import covers, host_of, shared_name
+from ...module_utils._base.address import covers, endpoint, host_of, is_ip, shared_name, url
 from ...module_utils._base.text import playbook_arguments
 from ...module_utils._cluster import client_variables
 from ...module_utils._host.facts import certificates
@@ -94,6 +94,42 @@ def _with_unsuitable_certificates(inputs: RunInputs) -> list[str]:
     return hosts
 
 
+def dropped_api_addresses(inputs: RunInputs, host: str, new_names: t.Sequence[str] | None) -> list[str]:
+    """Return a server's former API addresses that its certificate has, and that one with `new_names` would lack.
+
+    A name that leaves the certificate while the API address stays is dropped on purpose.
+    """
+    served = _served_names(inputs, host)
+    new_url = inputs.members[host].url
+    if not served or new_names is None:
+        return []
+    configured = inputs.registered(host).inspection.get("api_addr")
+    if configured and not _advertises_other_address(inputs, host):
+        candidates = [] if endpoint(configured)[0] == endpoint(new_url)[0] else [url(configured)]
+    elif covers(served, host_of(new_url)):
+        candidates = []
+    else:  # Only the certificate shows the old address.
+        _new_host, port = endpoint(new_url)
+        candidates = [url(name, port) for name in served if "*" not in name]
+    return [old for old in candidates if covers(served, host_of(old)) and not covers(new_names, host_of(old))]
+
+
+def safe_order(inputs: RunInputs, old_urls: t.Mapping[str, t.Sequence[str]]) -> str:
+    """Return the steps with which the clients of each host's old addresses keep working."""
+    entries = []
+    for host, urls in old_urls.items():
+        names = [f"IP:{name}" if is_ip(name) else f"DNS:{name}" for name in map(host_of, urls)]
+        entries.append(f"{' and '.join(names)} for {host}")
+    if all(issues_certificate(inputs, host) for host in old_urls):
+        first_step = f"add the old address to holdfast_pki_subject_alt_names ({', '.join(entries)})"
+    else:
+        first_step = f"provide a certificate (holdfast_tls_cert) that also has the old address ({', '.join(entries)})"
+    return (
+        f"First {first_step}, and make the change. Then move the clients to the new address. Only then drop the old "
+        "one from the certificate, with another build"
+    )
+
+
 def api_change_advice(inputs: RunInputs) -> str:
     """Return the way to new certificates, if the controller rejects the present ones at new API addresses, or ""."""
     if unsuitable := _with_unsuitable_certificates(inputs):
@@ -105,6 +141,9 @@ def api_change_advice(inputs: RunInputs) -> str:
     if not hosts:
         return ""
     cause = f"The inventory has a new API address for {', '.join(hosts)}, which the server's certificate lacks"
+    dropped = {host: dropped_api_addresses(inputs, host, built_names(inputs, host)) for host in hosts}
+    if old_urls := {host: urls for host, urls in dropped.items() if urls}:
+        cause += f". If the old address still works, its clients need this order. {safe_order(inputs, old_urls)}"
     name = name_in_all_certificates(inputs)
     if not name:
         command = command_line.for_this_inventory("build", inputs.variables)

@@ -17,14 +17,14 @@ from ..._plan.modules import RunModule
 from ..._plan.plan import Options, Plan
 from ..._plan.run_inputs import RunInputs
 from ..status import leaders
-from . import clocks
+from . import clocks, old_addresses
 from .client_files import CA, find_changed, read_pem
 
 DAY_S = 86400
 
 
 def plan_installation(inputs: RunInputs, run_module: RunModule, pki: Options, is_due: bool) -> Plan:
-    """Return the plan entries for the certificates. Raise RaftError if the controller's clock would spoil one.
+    """Return the plan entries for the certificates. Raise RaftError if clients would reject one.
 
     `pki` has the options of holdfast_pki, which the run calls only if `is_due`.
     """
@@ -33,6 +33,7 @@ def plan_installation(inputs: RunInputs, run_module: RunModule, pki: Options, is
     for host in inputs.wanted:
         if host in inputs.play_hosts and inputs.registered(host).inspection and host not in inputs.own_certificates:
             hosts.append(host)
+    old_addresses.check(inputs, run_module, hosts, issues=is_due)
 
     periods = {**_copied_periods(inputs, hosts, issued), **_issued_periods(pki, issued)}
     if periods:
