@@ -11,11 +11,13 @@
     allow_unmount: >-
       {{ holdfast_confirm | default('', true) | string == holdfast_plan.name
          and not (_hf_rebuilt | default(false) or holdfast_plan.switchover | default('') | length > 0) }}
+    show_drift: "{{ holdfast_config_show_drift | default('') | holdfast.raft.flag(false) }}"
+    show_policies: "{{ holdfast_config_show_policies | default('') | holdfast.raft.flag(false) }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_configured
   run_once: true
 
 - name: Show what was configured
   ansible.builtin.debug:
-    msg: "{{ _hf_configured.msg }}"
+    msg: "{{ _hf_configured.summary | default(_hf_configured.msg) }}"
   run_once: true

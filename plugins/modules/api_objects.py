@@ -27,7 +27,7 @@ description:
     field C(signed_by), which names another PKI mount or its C(MOUNT/issuer/NAME).
   - A path may begin with a namespace that exists or has an entry below C(sys/namespaces).
   - The token needs permission to read every path, and to write those that differ. With O(objects[].write_only), that
-    includes C(holdfast-config/record).
+    includes C(holdfast-config/record). Check mode needs only the permissions to read.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -69,10 +69,16 @@ options:
         type: dict
         version_added: 0.10.0
       state:
-        description: Whether the object should exist. Removing a mount needs O(allow_unmount).
+        description: Whether the object should exist. Removing a mount needs O(objects[].delete_data) or
+          O(allow_unmount), except in check mode.
         type: str
         choices: [present, absent]
         default: present
+      delete_data:
+        description: Confirm that O(objects[].state=absent) removes this mount or namespace with all its data.
+        type: bool
+        default: false
+        version_added: 0.10.0
   prune:
     description:
       - API paths, such as V(auth/userpass/users), below which every object that O(objects) does not name is deleted.
@@ -101,6 +107,16 @@ options:
       data.
     type: bool
     default: false
+  show_drift:
+    description: Also return RV(drift). The module leaves what it lists unchanged.
+    type: bool
+    default: false
+    version_added: 0.10.0
+  show_policies:
+    description: Also return RV(policies).
+    type: bool
+    default: false
+    version_added: 0.10.0
   wait_timeout:
     description: Seconds to wait for a leader, for a KV mount to finish its upgrade to version 2, and for the removal of
       each mount.
@@ -141,6 +157,40 @@ deleted:
   type: list
   elements: str
   sample: [auth/userpass/users/bob]
+drift:
+  description: The mounts that have no entry, and the undeclared fields of declared objects that are not at their
+    defaults.
+  returned: with O(show_drift)
+  type: list
+  elements: dict
+  version_added: 0.10.0
+  contains:
+    path:
+      description: The path that an entry for the mount or object has.
+      type: str
+      sample: auth/approle/role/web
+    has_entry:
+      description: Whether the path is declared.
+      type: bool
+      sample: true
+    fields:
+      description: The stored values, with C((hidden)) for a secret.
+      type: dict
+      sample: {token_period: 3600}
+policies:
+  description: The texts of the policies C(holdfast-config-read) for check mode and C(holdfast-config-write) for real
+    runs, by their names. With C(default), each grants what these entries need.
+  returned: with O(show_policies)
+  type: dict
+  sample: {holdfast-config-read: 'path "sys/auth" { capabilities = ["read"] }'}
+  version_added: 0.10.0
+summary:
+  description: The lines of a report, which begins with RV(msg). In check mode, it says why a real run would be refused.
+  returned: success
+  type: list
+  elements: str
+  sample: ["configuration: 4 objects, all declared fields match", "drift: none"]
+  version_added: 0.10.0
 msg:
   description: A summary of the run.
   returned: always
@@ -152,10 +202,10 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base.errors import RaftError
+from ..module_utils._base.errors import Forbidden, RaftError, Refused
 from ..module_utils._base.quiet_module import QuietModule
-from ..module_utils._cluster import module_base
-from ..module_utils._features.configure import entries, pruning
+from ..module_utils._cluster import module_base, token
+from ..module_utils._features.configure import entries, permissions, pruning
 from ..module_utils._features.configure.change import Change
 from ..module_utils._features.configure.namespaces import Namespace
 
@@ -171,6 +221,28 @@ def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:
     }
 
 
+def obstacles(job: Namespace) -> list[str]:
+    """Return a line for each reason why a real run would be refused, although a dry run is not."""
+    lines = []
+    try:
+        job.check_confirmed()
+    except Refused as exc:
+        lines.append(f"A real run needs consent: {exc}")
+    try:
+        job.check_permissions()
+    except Forbidden as exc:
+        lines.append(f"This token could not apply these changes: {exc}")
+    return lines
+
+
+def counts_of(result: t.Mapping[str, t.Any], entry_count: int, check_mode: bool) -> str:
+    """Return the line that says how many objects the run has changed, or would change."""
+    verb = "would be " if check_mode else ""
+    counts = [f"{len(result[action])} {verb}{action}" for action in ("written", "deleted") if result[action]]
+    noun = "object" if entry_count == 1 else "objects"
+    return f"configuration: {entry_count} {noun}, {', '.join(counts) or 'all declared fields match'}"
+
+
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     params = module.params
     try:
@@ -180,8 +252,14 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         configuration = entries.Configuration(
             wanted, prune, resend, params["resend_write_only"], params["allow_unmount"]
         )
-        job = Namespace(module_base.cluster_of(module).leader(), module_base.waiter_of(module), configuration)
+        leader = module_base.cluster_of(module).leader()
+        token.renew(leader)
+        job = Namespace(leader, module_base.waiter_of(module), configuration)
         changes = job.plan()
+        policies = permissions.policies(job.needs()) if params["show_policies"] else {}
+        if not module.check_mode:
+            job.check_confirmed()
+            job.check_permissions()
     except RaftError as exc:
         exc.args = (f"Nothing was configured: {exc}",)
         raise
@@ -189,6 +267,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         if not module.check_mode:
             job.write()
             job.delete()
+        drift = job.drift() if params["show_drift"] else []
     except RaftError as exc:
         exc.details.update(outcome(job.done))
         raise
@@ -196,11 +275,18 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         for warning in job.warnings:
             module_base.warn(module, warning)
     result = outcome(changes if module.check_mode else job.done)
-    verb = "would be " if module.check_mode else ""
-    counts = [f"{len(result[action])} {verb}{action}" for action in ("written", "deleted") if result[action]]
-    summary = ", ".join(counts) or "all in place"
-    noun = "object" if len(wanted) == 1 else "objects"
-    return {**result, "msg": f"configuration: {len(wanted)} {noun}, {summary}"}
+    result["msg"] = counts_of(result, len(wanted), module.check_mode)
+    summary = [result["msg"]]
+    if module.check_mode:
+        summary += obstacles(job)
+    if params["show_drift"]:
+        result["drift"] = [item._asdict() for item in drift]
+        summary += [f"drift: {item.describe()}" for item in drift] or ["drift: none"]
+    if policies:
+        result["policies"] = policies
+    for name, text in policies.items():
+        summary += [f"# The policy {name}", *text.splitlines()]
+    return {**result, "summary": summary}
 
 
 def main() -> None:
@@ -216,12 +302,15 @@ def main() -> None:
                 "write_only": {"type": "dict"},  # Masking by value would show where else a password occurs.
                 "create_only": {"type": "dict"},
                 "state": {"type": "str", "choices": ["present", "absent"], "default": "present"},
+                "delete_data": {"type": "bool", "default": False},
             },
         },
         "prune": {"type": "list", "elements": "str", "default": []},
         "resend": {"type": "list", "elements": "str", "default": []},
         "resend_write_only": {"type": "bool", "default": False},
         "allow_unmount": {"type": "bool", "default": False},
+        "show_drift": {"type": "bool", "default": False},
+        "show_policies": {"type": "bool", "default": False},
         "wait_timeout": {"type": "int", "default": 60},
     }
     module = module_base.api_module(options, QuietModule)

@@ -107,6 +107,7 @@ def prepare(leader: Client, policy: str, check_mode: bool) -> list[dict[str, str
         raise RaftError(
             f"scheduled snapshots need the path {record.MOUNT}/ for a KV version 1 mount. Move the mount that is there"
         ) from exc
+    job.check_permissions()
     if not check_mode:
         job.write()
     return [change.diff() for change in changes]

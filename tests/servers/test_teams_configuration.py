@@ -260,7 +260,7 @@ def test_only_named_entries_are_sent_again_and_no_password_shows(server: SingleS
             entry("auth/token/roles/new", orphan=True),
             "no policy of this token allows to create or update auth/token/roles/new",
         ),
-        (entry("sys/auth/new", type="approle"), "no policy of this token has sudo on sys/auth/new"),
+        (entry("sys/auth/new", type="approle"), "no policy of this token allows to sudo sys/auth/new"),
         (
             entry("identity/entity/name/noted", metadata={"a": True}),
             "must be noted in holdfast-config/record; permission denied: .*holdfast-config",

@@ -213,14 +213,16 @@ def test_the_record_has_only_salted_slow_hashes_of_existing_objects(server, monk
     assert "brief" not in json.dumps(recorded(server))
 
 
-@pytest.mark.parametrize("check", [True, False])
 @pytest.mark.parametrize(("granted", "missing"), [(["list"], "read"), (["read"], "update"), (["update"], "read")])
-def test_a_token_that_cannot_use_the_record_writes_nothing(server, granted, missing, check):
+def test_a_token_that_cannot_use_the_record_writes_nothing(server, granted, missing):
     apply(server, user("ivy", PASSWORD))
     everything = ("create", "read", "update")
     token = token_with(server, {"auth/*": everything, record.PATH: granted})
     with pytest.raises(ModuleFailed, match=f"Nothing was configured.*allows to {missing} holdfast-config/record"):
-        apply(server, entry("auth/approle/role/earlier"), user("ivy", OTHER), token=token, check=check)
+        apply(server, entry("auth/approle/role/earlier"), user("ivy", OTHER), token=token)
+    if "read" in granted:
+        summary = apply(server, user("ivy", OTHER), token=token, check=True)["summary"]
+        assert "allows to update holdfast-config/record" in summary[1]
     assert not server.read("auth/approle/role/earlier")
     assert logs_in(server, "ivy", PASSWORD)
 

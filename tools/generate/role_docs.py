@@ -84,7 +84,9 @@ TASKS = {
     "Describe the cluster": "cluster_name group service data_dir zone active_zone local_dir proxy",
     "Choose the software": "release release_mirror release_key release_checksum extras",
     "Configure the servers": "audit environment firewall",
-    "Declare mounts and policies": "config config_prune config_resend config_resend_only export_file",
+    "Declare mounts and policies": (
+        "config config_prune config_resend config_resend_only config_show_drift config_show_policies export_file"
+    ),
     "Seal and unseal": "seal secret_shares secret_threshold pgp_keys leave_sealed partial rotate_seal_key",
     "Store the keys": "home secrets_dir shares_file shares_command old_keys_dir",
     "Give a token": "token token_file token_command",

@@ -13,6 +13,7 @@ from .._http.client import Client
 
 UPDATE = ("update",)
 DELETE = ("delete",)
+WRITE = ("create or update",)  # A new object needs the one on some paths, and the other on the rest.
 SUDO = ("update", "sudo")  # for endpoints that need a privileged token
 PATHS_PER_REQUEST = 500  # By default, OpenBao accepts 1,000 strings in a request.
 
@@ -29,7 +30,7 @@ def missing(response: t.Mapping[str, t.Any], path: str, wanted: t.Sequence[str])
     if path not in response:
         return None
     granted = response[path] or ()
-    return [capability for capability in wanted if capability not in granted]
+    return [capability for capability in wanted if set(capability.split(" or ")).isdisjoint(granted)]
 
 
 def check(client: Client, needs: Needs) -> bool:

@@ -49,6 +49,13 @@ def signer_of(entry: Entry) -> tuple[str, str]:
     return f"{mount}/", reference or "default"
 
 
+def signing_path(entry: Entry) -> str:
+    """Return the path that signs an intermediate CA."""
+    mount, reference = signer_of(entry)
+    issuer = "root" if reference == "default" else f"issuer/{reference}"
+    return f"{mount}{issuer}/sign-intermediate"
+
+
 def check(entry: Entry, mount: str) -> None:
     """Raise RaftError if the entry cannot be applied."""
     x509.require_library()

@@ -68,11 +68,13 @@ class Change:
     def diff(self) -> dict[str, str]:
         """Return the change in Ansible's diff format.
 
-        It shows only the declared fields that differ and those that are reset, and no secret.
+        It shows the declared fields that differ, those that are reset or deleted, and no secret.
         """
         entry = self.entry
         actual = self.actual or {}
         names = list(entry.data) if self.actual is None else self.fields
+        if not entry.present:
+            names = [name for name, value in actual.items() if value]
         before = {}
         after = {}
         for name in names:

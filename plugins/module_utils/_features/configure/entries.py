@@ -18,7 +18,7 @@ from . import passwords, secret_fields
 
 Fields = t.Mapping[str, t.Any]
 
-KEYS = ("path", "data", "write_only", "create_only", "state")
+KEYS = ("path", "data", "write_only", "create_only", "state", "delete_data")
 POLICIES = "sys/policies/acl"
 # Other spellings of a path, each with the one that is used instead.
 ALIASES = ((r"^v1/", ""), (r"^sys/mounts/auth/", "sys/auth/"), (r"^sys/policy(?=/|$)", POLICIES))
@@ -38,6 +38,7 @@ class Entry:
     write_only: Fields = dataclasses.field(default_factory=dict, repr=False)
     present: bool = True
     create_only: Fields = dataclasses.field(default_factory=dict, repr=False)
+    delete_data: bool = False  # The consent to the removal of a mount or a namespace.
 
     @property
     def is_mount(self) -> bool:
@@ -73,6 +74,7 @@ class Entry:
             "write_only": dict(self.write_only),
             "create_only": dict(self.create_only),
             "state": "present" if self.present else "absent",
+            "delete_data": self.delete_data,
         }
 
 
@@ -170,10 +172,13 @@ def _entry(item: t.Any) -> Entry:
     state = item.get("state") or "present"
     if state not in ("present", "absent"):
         raise RaftError(f"the state of {path} must be present or absent")
+    delete_data = item.get("delete_data") or False
+    if not isinstance(delete_data, bool) or (delete_data and state != "absent"):
+        raise RaftError(f"delete_data of {path} must be true or false, and true only with state: absent")
     if state == "absent":
         if MOUNT.fullmatch(path) and path.endswith("/tune"):
             raise RaftError(f"{path} cannot be absent; set its fields to their defaults instead")
-        return Entry(path, present=False)
+        return Entry(path, present=False, delete_data=delete_data)
     data = _fields(item, "data", path)
     write_only = _fields(item, "write_only", path)
     create_only = _fields(item, "create_only", path)

@@ -57,7 +57,7 @@ def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
             if first != entry.path:
                 raise RaftError(f"{first} and {entry.path} have the same alias in {mount}; remove one")
         for field in MEMBERS:
-            for path in _member_paths(entry, field):
+            for path in member_paths(entry, field):
                 if path.lower() in earlier:
                     continue
                 if path.lower() in declared or not _read(client, path):
@@ -115,6 +115,8 @@ def compare(client: Client, entry: Entry, actual: Fields) -> Change:
 
 def has_role_ids(change: Change, table: Table) -> bool:
     """Return whether a declared or stored alias may be the role ID of an AppRole, which is a credential."""
+    if not change.entry.present:  # The server's list of aliases has not been turned into names.
+        return change.entry.path.startswith("identity/")
     if not kind_of(change.entry):
         return False
     alias_mounts = [*_aliases(change.entry), *((change.actual or {}).get(ALIASES) or ())]
@@ -126,7 +128,7 @@ def write(client: Client, entry: Entry, table: Table) -> None:
     body = dict(api_fields(entry).body)
     for field, kind in MEMBERS.items():
         if field in entry.data:  # As one text, because servers limit the number of strings in a request.
-            member_ids = [client.get(kv.quoted(path)).data["id"] for path in _member_paths(entry, field)]
+            member_ids = [client.get(kv.quoted(path)).data["id"] for path in member_paths(entry, field)]
             body[f"member_{kind}_ids"] = ",".join(member_ids) or []
     client.put(kv.quoted(entry.path), body)
     if ALIASES in entry.data:
@@ -160,7 +162,8 @@ def _read(client: Client, path: str) -> Fields:
     return {}
 
 
-def _member_paths(entry: Entry, field: str) -> list[str]:
+def member_paths(entry: Entry, field: str) -> list[str]:
+    """Return the paths of the entities or groups that one of the fields in MEMBERS names."""
     return [f"identity/{MEMBERS[field]}/name/{name}" for name in entry.data.get(field) or ()]
 
 

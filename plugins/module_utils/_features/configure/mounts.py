@@ -84,9 +84,33 @@ def prefix_of(entry: Entry) -> str:
     return f"{entry.path.removeprefix('sys/').removeprefix('mounts/')}/"
 
 
+def path_of(prefix: str) -> str:
+    """Return the path of the entry for the mount that serves `prefix`."""
+    parent = "sys/" if prefix.startswith("auth/") else "sys/mounts/"
+    return parent + prefix.rstrip("/")
+
+
 def containing(table: Table, path: str) -> str:
     """Return the prefix of the mount that serves `path`, or an empty string."""
     return max((prefix for prefix in table if f"{path}/".startswith(prefix)), key=len, default="")
+
+
+def after(table: Table, entries: t.Iterable[Entry]) -> Table:
+    """Return the mounts as they will be once the entries are applied."""
+    future = dict(table)
+    for entry in entries:
+        if not entry.is_mount:
+            continue
+        prefix = prefix_of(entry)
+        if not entry.present:
+            future.pop(prefix, None)
+            continue
+        old = future.get(prefix, {})
+        new = declared(entry)
+        options = {**(old.get("options") or {}), **new.get("options", {})}
+        config = {**(old.get("config") or {}), **new.get("config", {})}
+        future[prefix] = {**old, **new, "options": options, "config": config}
+    return future
 
 
 def route_of(table: Table, path: str, routes: t.Collection[str]) -> str:
@@ -146,11 +170,11 @@ def compare(entry: Entry, table: Table) -> Change:
     mount = table.get(prefix_of(entry))
     if not entry.present:
         return Change(entry, mount)
-    wanted = {name: value for name, value in _flat(declared(entry)).items() if name not in _flat(entry.uncompared)}
+    wanted = {name: value for name, value in flat(declared(entry)).items() if name not in flat(entry.uncompared)}
     flat_entry = dataclasses.replace(entry, data=wanted)
     if mount is None:
         return Change(flat_entry, None)
-    actual = _flat(mount)
+    actual = flat(mount)
     if kv.version(mount) == 1:
         actual["options.version"] = "1"
     return Change(flat_entry, actual, values.differing(wanted, actual))
@@ -201,12 +225,13 @@ def apply(client: Client, entry: Entry, table: Table) -> None:
         client.put(f"{kv.quoted(entry.path)}/tune", body)
 
 
-def _flat(fields: Fields, prefix: str = "") -> dict[str, t.Any]:
+def flat(fields: Fields, prefix: str = "") -> dict[str, t.Any]:
+    """Return the fields of a mount with names such as `config.max_lease_ttl`."""
     flat_fields: dict[str, t.Any] = {}
     for key, value in fields.items():
         name = prefix + LOCKOUT.get(key, key)
         if name in NESTED:
-            flat_fields.update(_flat(value or {}, f"{name}."))
+            flat_fields.update(flat(value or {}, f"{name}."))
         else:
             flat_fields[name] = value
     return flat_fields

@@ -14,9 +14,10 @@ from ..._base import kv
 from ..._base.errors import Forbidden, NotFound, RaftError
 from ..._base.waiter import Waiter
 from ..._http.client import Client
-from . import entries, mounts, pruning
+from . import entries, mounts, permissions, pruning
 from .change import Change
 from .client import ConfigClient
+from .drift import Drift
 from .entries import Configuration, Entry
 from .run import Run
 
@@ -26,8 +27,8 @@ NAMESPACES = "sys/namespaces/"
 class Namespace:
     """The part of a configuration that lies in one namespace, or in the root, with all namespaces below it.
 
-    Call `plan`, and then `write` and `delete` unless in check mode. Changes and warnings have the paths of the whole
-    configuration.
+    Call `plan`, the two checks, and then `write` and `delete` unless in check mode. All results have the paths of the
+    whole configuration.
     """
 
     def __init__(self, client: Client, waiter: Waiter, wanted: Configuration) -> None:
@@ -82,6 +83,44 @@ class Namespace:
             changes += [_below(name, change) for change in child_changes]
         return changes
 
+    def check_confirmed(self) -> None:
+        """Raise Refused if the plan would delete the data of a mount or a namespace without consent."""
+        if self._run:
+            self._run.check_confirmed(self._changes)
+        for name, child in self._children.items():
+            with _naming(name):
+                child.check_confirmed()
+
+    def check_permissions(self) -> None:
+        """Raise Forbidden if the token may not make a planned change."""
+        if self._run:
+            self._run.check_permissions(self._changes)
+        for name, child in self._children.items():
+            with _naming(name):
+                child.check_permissions()
+
+    def needs(self) -> list[permissions.Need]:
+        """Return all permissions that the configuration can need."""
+        if self._run:
+            own_needs = permissions.of(self._run.wanted, self._run.future_table)
+            children = self._children
+        else:  # The namespace does not exist yet.
+            own, parts = _split(self._wanted, _declared_namespaces(self._wanted))
+            own_needs = permissions.of(own, mounts.after({}, own.entries))
+            children = {name: Namespace(self._leader, self._waiter, part) for name, part in parts.items()}
+        for name, child in children.items():
+            own_needs.append(permissions.Need(NAMESPACES + name, ["read"]))
+            own_needs += [need._replace(path=f"{name}/{need.path}") for need in child.needs()]
+        return own_needs
+
+    def drift(self) -> list[Drift]:
+        """Return what the namespaces with entries have beyond those."""
+        items = self._run.drift() if self._run else []
+        for name, child in self._children.items():
+            with _naming(name):
+                items += [item._replace(path=f"{name}/{item.path}") for item in child.drift()]
+        return items
+
     def write(self) -> None:
         """Write and verify all entries that are due."""
         self._planned().write(self._changes)
@@ -100,15 +139,14 @@ class Namespace:
         """Return the run. Plan it first if the namespace did not exist at the time of the plan."""
         if self._run is None:
             self.plan()
+            self.check_confirmed()
+            self.check_permissions()
         return t.cast(Run, self._run)
 
     def _namespaces(self, client: Client, table: mounts.Table) -> tuple[set[str], dict[str, bool]]:
         """Return the existing namespaces, if a path may be in one, and whether each declared one is present."""
         wanted = self._wanted
-        declared = {}
-        for entry in wanted.entries:
-            if entry.path.startswith(NAMESPACES):
-                declared[entry.path.removeprefix(NAMESPACES)] = entry.present
+        declared = _declared_namespaces(wanted)
         declared_mounts = [mounts.prefix_of(entry) for entry in wanted.entries if entry.is_mount]
         served = ("sys/", "auth/", *table, *declared_mounts)
         paths = [entry.path for entry in wanted.entries]
@@ -120,6 +158,15 @@ class Namespace:
                 if client.get(kv.quoted(NAMESPACES + name), ok=(200, 204)).body:
                     existing.add(name)
         return existing, declared
+
+
+def _declared_namespaces(wanted: Configuration) -> dict[str, bool]:
+    """Return whether each namespace that has an entry is present."""
+    declared = {}
+    for entry in wanted.entries:
+        if entry.path.startswith(NAMESPACES):
+            declared[entry.path.removeprefix(NAMESPACES)] = entry.present
+    return declared
 
 
 def _split(wanted: Configuration, names: t.Collection[str]) -> tuple[Configuration, dict[str, Configuration]]:

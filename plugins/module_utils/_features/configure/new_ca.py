@@ -41,9 +41,8 @@ class NewCa:
         self._signing_mount = self._mount
         self._signing_path = entry.path
         if ca.is_intermediate(entry):
-            self._signing_mount, reference = ca.signer_of(entry)
-            issuer = "root" if reference == "default" else f"issuer/{reference}"
-            self._signing_path = f"{self._signing_mount}{issuer}/sign-intermediate"
+            self._signing_mount = ca.signer_of(entry)[0]
+            self._signing_path = ca.signing_path(entry)
 
     def check(self, earlier: t.Sequence[Entry] = ()) -> None:
         """Raise RaftError if the CA would not be as declared. `earlier` has the entries that will be written first."""
@@ -51,7 +50,6 @@ class NewCa:
             end = key_facts.declared_end(self._entry.body, time.time())
             if ca.is_intermediate(self._entry):
                 self._check_signer(end, earlier)
-                self._check_permissions()
             self._check_name()
             self._check_fields()
             self._check_ttl()
@@ -90,9 +88,12 @@ class NewCa:
         if any(issuer.get("issuer_name") == name for issuer in ca.issuers(self._read, self._mount).values()):
             raise Refused("an issuer already has its issuer_name; give the new CA another one")
 
-    def _check_permissions(self) -> None:
-        paths = (self._entry.path, self._signing_path, f"{self._mount}intermediate/set-signed")
-        capabilities.check(self._client, dict.fromkeys(paths, capabilities.UPDATE))
+    def needs(self) -> capabilities.Needs:
+        """Return the permissions without which the CA cannot be completed."""
+        paths = [self._entry.path]
+        if ca.is_intermediate(self._entry):
+            paths += [self._signing_path, f"{self._mount}intermediate/set-signed"]
+        return dict.fromkeys(paths, capabilities.UPDATE)
 
     def _check_fields(self) -> None:
         """Raise RaftError for a field that the server would ignore. A root may have harmless ones."""

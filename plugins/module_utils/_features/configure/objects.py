@@ -9,10 +9,11 @@ from __future__ import annotations
 import dataclasses
 import functools
 import re
+import time
 import typing as t
 
 from ..._base import kv, server_texts
-from ..._base.errors import ApiError, NotFound, RaftError, TimedOut
+from ..._base.errors import ApiError, Forbidden, NotFound, RaftError, TimedOut
 from ..._base.waiter import Waiter
 from ..._http.client import Client, Response
 from . import ca, identity, key_facts, mounts, path_help, secret_fields, values
@@ -103,7 +104,11 @@ def _compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) 
     if ca.mount_of(entry, table):
         return ca.compare(functools.partial(read, client, waiter), entry, table)
     try:
-        actual = read(client, waiter, _source(entry, table))
+        actual = read(client, waiter, source_of(entry, table))
+    except Forbidden:
+        if not metadata_path(entry, table):
+            raise
+        return Change(entry, _current_version(client, waiter, metadata_path(entry, table)), secret=True)
     except Unreadable:
         prefix = mounts.containing(table, entry.path)
         if not (entry.present and prefix and SETTINGS.fullmatch(entry.path[len(prefix) :])):
@@ -141,8 +146,9 @@ def _compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) 
 def with_hidden_fields(change: Change, table: mounts.Table) -> Change:
     """Return a comparison that hides the fields which are secret in its kind of object, whatever their names."""
     entry = change.entry
-    route = mounts.route_of(table, entry.path, (secret_fields.CONNECTION, *secret_fields.BY_ROUTE))
-    names = [name for name, value in entry.data.items() if secret_fields.is_secret(name, value, route)]
+    route = mounts.route_of(table, entry.path, secret_fields.ROUTES)
+    fields = entry.data if entry.present else change.actual or {}
+    names = [name for name, value in fields.items() if secret_fields.is_secret(name, value, route)]
     if identity.has_role_ids(change, table):
         names.append(identity.ALIASES)
     return dataclasses.replace(change, hidden=names)
@@ -161,13 +167,34 @@ def _names_stored_issuer(client: Client, waiter: Waiter, entry: Entry, actual: F
     return bool(issuers.get(stored, {}).get("issuer_name") == name)
 
 
-def _source(entry: Entry, table: mounts.Table) -> str:
+def source_of(entry: Entry, table: mounts.Table) -> str:
     """Return the path that returns the fields of an entry. The settings of a transit key are returned with the key."""
     prefix = mounts.containing(table, entry.path)
     is_transit = table.get(prefix, {}).get("type") == "transit"
     if is_transit and entry.present and re.fullmatch(r"keys/[^/]+/config", entry.path[len(prefix) :]):
         return entry.path.removesuffix("/config")
     return entry.path
+
+
+def metadata_path(entry: Entry, table: mounts.Table) -> str:
+    """Return the path of the metadata of a KV secret of which only the existence counts, or else "".
+
+    A token then needs no permission to read its values.
+    """
+    prefix = mounts.containing(table, entry.path)
+    if entry.data or kv.version(table.get(prefix, {})) != 2 or not entry.path.startswith(f"{prefix}data/"):
+        return ""
+    return f"{prefix}metadata/{entry.path.removeprefix(f'{prefix}data/')}"
+
+
+def _current_version(client: Client, waiter: Waiter, path: str) -> Fields | None:
+    """Return a KV secret without its values, or None if it does not exist. `path` is that of its metadata."""
+    metadata = read(client, waiter, path) or {}
+    number = metadata.get("current_version")
+    version = (metadata.get("versions") or {}).get(str(number))
+    if not version or version.get("destroyed") or kv.is_due(kv.deletion_time(version), time.time()):
+        return None
+    return {"metadata": {"version": number}}
 
 
 def canonical_path(path: str, table: mounts.Table) -> str:

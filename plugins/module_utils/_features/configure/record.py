@@ -136,9 +136,12 @@ class Record:
         except Forbidden as exc:
             raise _explained(exc, reason) from None
 
-    def check_writable(self, reason: str, sent: t.Mapping[str, Hashes]) -> None:
-        """Raise RaftError if the record could not be stored with these further hashes of write-only values."""
+    def check_fits(self, reason: str, sent: t.Mapping[str, Hashes]) -> None:
+        """Raise Refused if the record has no place for these further hashes of write-only values."""
         self._secret(reason, {STORED_FORMS: {}, SENT: sent})
+
+    def check_writable(self, reason: str) -> None:
+        """Raise Forbidden if the token may not store the record."""
         needs: dict[str, t.Sequence[str]] = {PATH: capabilities.UPDATE}
         if not any(self._stored.values()):
             needs[PATH] = ("create", "update")

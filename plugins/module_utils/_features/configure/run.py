@@ -12,12 +12,12 @@ import functools
 import typing as t
 
 from ..._base import kv
-from ..._base.errors import OutcomeUnknown, RaftError, Refused
+from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused
 from ..._base.waiter import Waiter
 from ..._cluster import capabilities
 from ..._cluster.workers import for_each
 from ..._http.client import Client
-from . import accessors, ca, identity, misplaced, mounts, objects, pruning, spelling, writing
+from . import accessors, ca, drift, identity, misplaced, mounts, objects, permissions, pruning, spelling, writing
 from .change import Change
 from .client import ConfigClient
 from .entries import POLICIES, Configuration, Entry, suggestion
@@ -38,8 +38,8 @@ def destroys_data(entry: Entry) -> bool:
 class Run:
     """One application of a configuration to one namespace, whose mounts are in `table`.
 
-    Call `plan`, and then `write` and `delete` unless in check mode. `done` lists the changes that were made, also after
-    an error.
+    Call `plan`, the two checks, and then `write` and `delete` unless in check mode. `done` lists the changes that were
+    made, also after an error.
     """
 
     def __init__(self, client: ConfigClient, waiter: Waiter, wanted: Configuration, table: mounts.Table) -> None:
@@ -51,6 +51,7 @@ class Run:
         self.prune = wanted.prune
         self.warnings = client.warnings
         self.done: list[Change] = []
+        self.future_table = mounts.after(table, wanted.entries)
         self._record = Record(client, table)
         self._values = WriteOnlyValues(self._record, wanted, table)
         self._declared = {entry.path: entry for entry in wanted.entries}
@@ -66,7 +67,7 @@ class Run:
         for entry in self._mounts:
             misplaced.check_mount(entry)
             mounts.check(mounts.compare(entry, self._table), self._table)
-        future = self._future_table()
+        future = self.future_table
         for entry in self._objects:
             objects.check(entry, future)
             self.warnings += accessors.check(entry, future)
@@ -87,24 +88,43 @@ class Run:
         self._check_new_cas(changes, future)
         for change in changes:
             writing.check_keeps_secret(change, future)
-        removed = [change.entry.path for change in changes if destroys_data(change.entry)]
-        if removed and not self.wanted.allow_unmount:
-            raise Refused(
-                f"removing {', '.join(removed)} would delete all data in it; to confirm, set allow_unmount (in the "
-                "playbooks: holdfast_confirm=NAME, with the name of the cluster)"
-            )
-        # Creating an object needs `create` on some paths and `update` on others, so only the server can judge that.
-        needs = {}
-        for change in changes:
-            if change.actual is None:
-                continue
-            if not change.entry.present:
-                needs[change.entry.path] = capabilities.DELETE
-            elif not change.entry.is_mount:
-                needs[change.entry.path] = capabilities.UPDATE
-        capabilities.check(self.client, needs)
         self.warnings += self._values.plan(changes)
         return changes
+
+    def check_confirmed(self, changes: t.Sequence[Change]) -> None:
+        """Raise Refused if the changes would delete the data of a mount or a namespace without consent."""
+        removed = [change.entry for change in changes if destroys_data(change.entry)]
+        unconfirmed = [entry.path for entry in removed if not entry.delete_data]
+        if unconfirmed and not self.wanted.allow_unmount:
+            raise Refused(
+                f"removing {', '.join(unconfirmed)} would delete all data in it; to confirm, add delete_data: true to "
+                "its entry, or set allow_unmount (in the playbooks: holdfast_confirm=NAME, with the cluster's name)"
+            )
+
+    def check_permissions(self, changes: t.Sequence[Change]) -> None:
+        """Raise Forbidden if the token may not make one of the changes."""
+        needs: dict[str, t.Sequence[str]] = {}
+        for change in changes:
+            path = change.entry.path
+            if not change.entry.present:
+                needs[path] = capabilities.DELETE
+            elif self._makes_ca(change, self.future_table):
+                needs.update(NewCa(self.client, self.waiter, change.entry, self.future_table).needs())
+            elif change.actual is None:
+                needs[path] = capabilities.WRITE
+            else:
+                needs[f"{path}/tune" if change.entry.is_mount else path] = capabilities.UPDATE
+        capabilities.check(self.client, {path: permissions.with_sudo(path, names) for path, names in needs.items()})
+        self._values.check_permissions()
+
+    def drift(self) -> list[drift.Drift]:
+        """Return the mounts that have no entry, and the undeclared fields that are not at their defaults."""
+        table = mounts.read_table(self.client)
+        if not mounts.sees_all(self.client):
+            raise RaftError("this token cannot see all mounts, to find drift; give it read on sys/mounts and sys/auth")
+        self._table = table
+        comparisons = self._compare_objects(mounts.after(table, self.entries))
+        return drift.of_mounts(self._mounts, table) + drift.of_objects(self.client, comparisons, table)
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""
@@ -178,22 +198,6 @@ class Run:
     @property
     def _objects(self) -> list[Entry]:
         return [entry for entry in self.entries if not entry.is_mount]
-
-    def _future_table(self) -> mounts.Table:
-        """Return the mounts as they will be after the run."""
-        table = dict(self._table)
-        for entry in self._mounts:
-            prefix = mounts.prefix_of(entry)
-            if entry.present:
-                old = table.get(prefix, {})
-                new = mounts.declared(entry)
-                options = dict(old.get("options") or {})
-                options.update(new.get("options", {}))
-                config = {**(old.get("config") or {}), **new.get("config", {})}
-                table[prefix] = {**old, **new, "options": options, "config": config}
-            else:
-                table.pop(prefix, None)
-        return table
 
     def _check_absent(self) -> None:
         """Check the absent entries for which no mount was found.
@@ -350,7 +354,16 @@ class Run:
         for path in paths:
             if path in own_policies:
                 self.warnings.append(f"{path} is not pruned, because the token of this run has that policy")
-        return [Change(Entry(path, present=False), {}) for path in dict.fromkeys(paths) if path not in own_policies]
+        return [self._deletion(path, table) for path in dict.fromkeys(paths) if path not in own_policies]
+
+    def _deletion(self, path: str, table: mounts.Table) -> Change:
+        """Return the deletion of a pruned object, with its fields unless it is a secret or cannot be read."""
+        entry = Entry(path, present=False)
+        stored = None
+        if not kv.version(table.get(mounts.containing(table, path), {})):
+            with contextlib.suppress(ApiError, objects.Unreadable):
+                stored = objects.read(self.client, self.waiter, path)
+        return objects.with_hidden_fields(Change(entry, stored or {}), table)
 
     def _write_ca(self, change: Change) -> None:
         """Make a CA, or complete it. Raise RaftError if the server has made another one than declared."""

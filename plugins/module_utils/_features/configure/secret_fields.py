@@ -55,6 +55,7 @@ UNREADABLE = {
     "ldap/config": ("bindpass", ""),
 }
 CONNECTION = "database/config/{}"
+ROUTES = (CONNECTION, *BY_ROUTE)  # Those that `is_secret` needs to know.
 # A database connection stores and returns any field that it is given. Of its texts, only these are known to be public.
 CONNECTION_TEXTS = (
     "allowed_roles",

@@ -17,6 +17,7 @@ from .path_help import PathHelp, known_default
 
 # Names of one setting, apart from the pairs such as `ttl` and `token_ttl`, and those that a path's help gives.
 SYNONYMS = {**values.RENAMED, "lease": "ttl", "rules": "policy", "method_name": "name"}
+SYNONYMS.update(member_entities="member_entity_ids", member_groups="member_group_ids")
 # Fields that a server returns with the value of another field, until they are written.
 FOLLOWS = {"revoked_safety_buffer": "safety_buffer"}
 # Fields that apply only to one value of another field. If that changes, the server chooses them again.
@@ -122,4 +123,9 @@ def _may_be_secret(name: str, value: t.Any, described: PathHelp) -> bool:
         return False
     if name not in described.types or name.endswith(("_key", "_config")):
         return True
-    return secret_fields.has_secret(name, value) or any(map(passwords.found_in, texts_in(value)))
+    return has_secret(name, value)
+
+
+def has_secret(name: str, value: t.Any, route: str = "") -> bool:
+    """Return whether a stored value has a secret, also as the password in an address."""
+    return secret_fields.has_secret(name, value, route) or any(map(passwords.found_in, texts_in(value)))

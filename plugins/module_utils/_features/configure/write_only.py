@@ -124,6 +124,7 @@ class WriteOnlyValues:
         self._table = table  # The mounts after the run, once `compare` was called.
         self._comparisons: dict[str, Comparison] = {}  # By the entry's path.
         self._is_first_run = True
+        self._reason_to_record = ""
         # The hashes by canonical path, before the writes that have not been made yet, and during them.
         self._before: dict[str, Hashes] = {}
         self._pending: dict[str, Hashes] = {}
@@ -223,8 +224,14 @@ class WriteOnlyValues:
             self._pending[key] = _in_doubt(before, planned[key])
         updates = {key: hashes for key, hashes in planned.items() if hashes != self._record.sent(key)}
         if updates:
-            self._record.check_writable(write_only_reason(next(iter(updates))), updates)
+            self._reason_to_record = write_only_reason(next(iter(updates)))
+            self._record.check_fits(self._reason_to_record, updates)
         return [_first_run_warning(assumed_paths)] if assumed_paths else []
+
+    def check_permissions(self) -> None:
+        """Raise Forbidden if the plan changes the record, and the token may not store that."""
+        if self._reason_to_record:
+            self._record.check_writable(self._reason_to_record)
 
     def begin(self) -> None:
         """Store the record with the values that are about to change as unknown."""

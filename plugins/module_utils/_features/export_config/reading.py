@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import functools
-import json
 import typing as t
 
 from ..._base import ansible_yaml, kv, server_texts
@@ -17,14 +16,23 @@ from ..._base.mount_types import type_of
 from ..._cluster.backup import record as snapshots
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import Unreadable, mounts_of, policy_names
-from ..configure import accessors, mounts, objects, passwords, path_help, pruning, record, secret_fields, values
+from ..configure import (
+    accessors,
+    defaults,
+    mounts,
+    objects,
+    passwords,
+    path_help,
+    pruning,
+    record,
+    secret_fields,
+)
 from ..configure.entries import POLICIES, Entry, Fields, texts_in
 from ..migrate import schema
 from ..migrate import tables as migration
 from ..snapshot import token_role
 from . import principals, references, tables
 
-ALWAYS_MOUNTED = ("system", "identity", "cubbyhole", "token", *migration.OWN_MOUNTS)
 GROUP_ID = "identity.groups.ids."
 UI_HEADERS = "sys/config/ui/headers/"
 POLICY_SETTINGS = ("cas_required", "allow_slashes_in_identity_templates", "allow_wildcards_in_identity_templates")
@@ -102,14 +110,14 @@ class Reading:
 
     def _system_settings(self) -> None:
         """Export the settings that not every cluster has, and that not every token may read."""
-        for path, defaults in tables.SYSTEM_SETTINGS.items():
+        for path, writable in tables.SYSTEM_SETTINGS.items():
             try:
                 actual = self._reader.get(path)
             except Unreadable as exc:
                 if exc.status not in (400, 404, 405):
                     self._export.left_out[path] = f"it {exc.reason}"
                 continue
-            if data := settings(actual, defaults, path, is_named=True):
+            if data := defaults.of_object(actual, writable, path, is_named=True):
                 self._export.entries.append(Entry(path, data))
         with contextlib.suppress(Unreadable):
             for name in self._reader.keys(UI_HEADERS):
@@ -146,7 +154,7 @@ class Reading:
             self._export.left_out[prefix] = "its secrets and their metadata are not exported"
             known = [migration.Listing(migration.CONFIGURATION, "", "config")] if kv.version(mount) == 2 else []
         elif known is None:
-            if kind not in ALWAYS_MOUNTED:
+            if kind not in defaults.ALWAYS_MOUNTED:
                 self._export.left_out[prefix] = f"the contents of a mount of the type {kind} are not exported"
             return
         if known or kind not in kv.ENGINES:
@@ -213,7 +221,7 @@ class Reading:
         details = actual.get("connection_details") or {}
         writable = {**self._writable[route], **dict.fromkeys(details)}
         is_named = route.endswith("{}")
-        fields = settings(actual, writable, path, is_named)
+        fields = defaults.of_object(actual, writable, path, is_named)
         implied = migration.IMPLIED.get(route, {})
         data = {name: value for name, value in fields.items() if implied.get(name) != value}
 
@@ -262,37 +270,6 @@ def _why_not_an_entry(entry: Entry) -> str:
     return ""
 
 
-def settings(actual: Fields, writable: Fields, path: str, is_named: bool) -> dict[str, t.Any]:
-    """Return an object's writable fields that differ from their defaults in `writable`."""
-    fields = {}
-    for name, value in sorted(actual.items()):
-        is_own_name = name in ("name", "role_name") and str(value).lower() == path.rpartition("/")[2].lower()
-        if name in writable and not (is_own_name or _is_default(name, value, writable[name])):
-            fields[name] = json.dumps(value) if name in tables.JSON_TEXT else value
-    # Settings that were never written are all empty, whatever their defaults. Otherwise an empty value is a choice.
-    if not is_named and all(values.is_empty(value) and not isinstance(value, bool) for value in fields.values()):
-        return {}
-    # A value that was written under an older name is returned under both. Writing that name gives the same.
-    distinct_fields = {}
-    for name, value in fields.items():
-        has_older_name = name.startswith("token_") and fields.get(name.removeprefix("token_")) == value
-        if not has_older_name:
-            distinct_fields[name] = value
-    return distinct_fields
-
-
-def _is_default(name: str, value: t.Any, default: t.Any) -> bool:
-    if name == "token_type":
-        return value in ("default", "default-service")
-    if name == "allowed_headers":  # Servers add their own to those that are written.
-        return all(map(tables.STANDARD_HEADER.fullmatch, value or ()))
-    if name in tables.UNSET_IF_ZERO and not value:
-        return True
-    if default is None:
-        return values.is_empty(value)
-    return value is None or values.same(name, default, value)
-
-
 def _may_be_secret(name: str, value: t.Any, route: str) -> bool:
     """Return whether a field that a server returns is a secret, or an address with a password."""
     is_address = name.endswith(("url", "uri", "host"))
@@ -302,25 +279,13 @@ def _may_be_secret(name: str, value: t.Any, route: str) -> bool:
 
 def _mount(prefix: str, mount: Fields, left_out: dict[str, str]) -> Entry | None:
     """Return the entry for a mount. One that every cluster has gets an entry only for its tuned settings."""
-    parent = "sys/" if prefix.startswith("auth/") else "sys/mounts/"
-    path = parent + prefix.rstrip("/")
-    config = {name: value for name, value in (mount.get("config") or {}).items() if not _is_default(name, value, None)}
-    if config.get("listing_visibility") == "hidden":
-        del config["listing_visibility"]
-    if lockout := config.get("user_lockout_config"):
-        lockout_settings = {}
-        for name, value in lockout.items():
-            if value:
-                written_name = mounts.LOCKOUT.get(name, name)
-                lockout_settings[written_name] = value if isinstance(value, bool) else str(value)
-        config["user_lockout_config"] = lockout_settings
-    if mount["type"] in ALWAYS_MOUNTED:
-        tuned = {name: value for name, value in config.items() if not name.endswith("_headers")}
-        return Entry(f"{path}/tune", tuned) if tuned else None
-    options = dict(mount.get("options") or {})
+    path = mounts.path_of(prefix)
+    data = defaults.of_mount(mount)
+    if mount["type"] in defaults.ALWAYS_MOUNTED:
+        return Entry(f"{path}/tune", data["config"]) if "config" in data else None
+    options = dict(data.get("options") or {})
     for name in list(filter(mounts.place_of_option, options)):
         left_out[f"{path} (options.{name})"] = "it has no effect there"
         del options[name]
-    data = {name: mount.get(name) for name in mounts.FIELDS}
-    data.update(config=config, options=options)
+    data["options"] = options
     return Entry(path, {name: value for name, value in data.items() if value})

@@ -10,7 +10,6 @@ a name.
 
 from __future__ import annotations
 
-import re
 import typing as t
 
 from ..migrate.tables import CONFIGURATION, Listing
@@ -36,7 +35,6 @@ MAY_HAVE = {"kubernetes/config": "service_account_jwt", "auth/approle/role/{}": 
 LOGIN_CRL = "auth/cert/crls/{}"  # It is exported only if it has a URL.
 # Settings that cannot be read, by the type of their mount.
 UNREADABLE = {"rabbitmq": "config/connection"}
-UNSET_IF_ZERO = ("ocsp_cache_size",)  # Vault returns 0 until it is written, but refuses to be given 0.
 # Settings below sys/, with the defaults that no server declares.
 SYSTEM_SETTINGS: t.Mapping[str, t.Mapping[str, object]] = {
     "sys/rotate/config": {"enabled": True, "interval": 0, "max_operations": 3865470566},
@@ -50,9 +48,6 @@ SYSTEM_SETTINGS: t.Mapping[str, t.Mapping[str, object]] = {
         "server_stabilization_time": "10s",
     },
 }
-# Fields that are returned as mappings, but must be written as JSON text.
-JSON_TEXT = ("vhosts", "vhost_topics")
-STANDARD_HEADER = re.compile(r"Content-Type|X-Requested-With|Authorization|X-Vault-.*")  # Of CORS.
 # Objects that the migration reads in other ways.
 EXTRA_LISTINGS: t.Mapping[str, t.Sequence[Listing]] = {
     "auth/approle": (Listing("role", "role/", "role/{}"),),

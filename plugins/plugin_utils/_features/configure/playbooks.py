@@ -15,6 +15,8 @@ CONFIG_VARIABLES = (
     "holdfast_config_prune",
     "holdfast_config_resend",
     "holdfast_config_resend_only",
+    "holdfast_config_show_drift",
+    "holdfast_config_show_policies",
     "holdfast_confirm",
 )
 CONFIGURE = Playbook[RunInputs](

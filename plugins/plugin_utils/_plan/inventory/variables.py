@@ -255,7 +255,7 @@ SETTINGS = {
     "holdfast_config": Setting(
         "list",
         "The API objects to manage, such as mounts, policies, roles and users. Each entry has `path`, `data`, "
-        "`write_only` and `state`.",
+        "`write_only`, `create_only`, `state` and `delete_data`.",
     ),
     "holdfast_config_prune": Setting(
         "list", "API paths below which every object that holdfast_config does not name is deleted."
@@ -264,7 +264,13 @@ SETTINGS = {
         "bool", "Send all `write_only` values of holdfast_config again, but generate no new key.", default="false"
     ),
     "holdfast_config_resend_only": Setting(
-        "list", "The paths of the entries to send again, such as a user with a changed password."
+        "list", "The paths of the entries to send again with all their values, such as a user's password."
+    ),
+    "holdfast_config_show_drift": Setting(
+        "bool", "Also list the mounts without an entry, and undeclared fields that are not defaults.", default="false"
+    ),
+    "holdfast_config_show_policies": Setting(
+        "bool", "Also print the policies that a dry run and a real run of holdfast_config need.", default="false"
     ),
     "holdfast_export_file": Setting(
         "path", "The file on the controller that gets the cluster's configuration or, in adopt, its new inventory."
