@@ -15,6 +15,7 @@ from .entries import Fields
 
 # The types of the mounts that a server creates by itself.
 ALWAYS_MOUNTED = ("system", "identity", "cubbyhole", "token", "agent_registry")
+IN_NAMESPACES = ("ns_system", "ns_identity", "ns_cubbyhole", "ns_token")
 UNSET_IF_ZERO = ("ocsp_cache_size",)  # Vault returns 0 until it is written, but refuses to be given 0.
 # Fields that are returned as mappings, but must be written as JSON text.
 JSON_TEXT = ("vhosts", "vhost_topics")
@@ -65,7 +66,7 @@ def of_mount(mount: Fields) -> dict[str, t.Any]:
                 lockout_settings[written_name] = value if isinstance(value, bool) else str(value)
         config["user_lockout_config"] = lockout_settings
     fields: dict[str, t.Any]
-    if mount["type"].removeprefix("ns_") in ALWAYS_MOUNTED:
+    if mount["type"] in (*ALWAYS_MOUNTED, *IN_NAMESPACES):
         fields = {"config": {name: value for name, value in config.items() if not name.endswith("_headers")}}
     else:
         fields = {**{name: mount.get(name) for name in mounts.FIELDS}, "config": config}
