@@ -4,6 +4,9 @@
 # and the others join it again. Hosts that cannot be reached must be named in holdfast_remove. Every server's old data
 # stays in a folder before-recovery-TIME in its data directory.
 #
+# OpenBao and Vault need a fence against the lost servers: managed firewall rules, or another cluster port. For
+# destroyed hosts, set holdfast_override=fencing.
+#
 # When lost hosts return, another run stops their servers, moves their data aside and joins them.
 #
 # With --check, it only shows each server's log and which one it would keep. An interrupted run can be repeated.
@@ -155,6 +158,11 @@
         ignore_quorum: "{{ holdfast_recover_despite_quorum | default('') | holdfast.raft.flag(false) }}"
       become: "{{ _hf_become }}"
       when: inventory_hostname in holdfast_plan.recovering
+
+    - name: Record the hosts that still have the old data
+      holdfast.raft.cluster_plan:
+        step: record_lost_hosts
+      run_once: true
 
 - name: Start, unseal and join the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='starting') }}"

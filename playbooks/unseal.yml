@@ -6,6 +6,8 @@
 # instead. A server of OpenBao or Vault that has missed a rekey gets the old keys. If a server lacks the current data
 # key, the report has the command for its restart.
 #
+# The servers that a quorum recovery on this controller has left out stay sealed.
+#
 # If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true.
 # Their controllers need only the cluster's CA certificate. The servers unseal when the threshold is reached.
 #

@@ -423,14 +423,17 @@ class Actions:
                 self._lab.cluster_addresses.pop(name, None)
             machine.move(keeps_old=api_only)
 
-    def follow(self, pattern: str) -> None:
-        """Paste the command at the end of the last play's error, which must match `pattern`. Any outage is allowed."""
+    def follow(self, pattern: str, without: t.Collection[str] = ()) -> None:
+        """Paste the first command in the last play's error that matches `pattern`.
+
+        Any outage is allowed, and the members in `without` need not serve afterwards.
+        """
         error = json.loads(MESSAGE.findall(self._report)[-1])
-        command = re.search(r"\S*ansible-playbook .*", error)
-        if not command or not re.search(pattern, command[0]):
+        commands = [line for line in re.findall(r"\S*ansible-playbook .*", error) if re.search(pattern, line)]
+        if not commands:
             raise Unexpected(f"this error has no command that matches {pattern!r}: {error}")
-        self._report = self._lab.paste(command[0])
-        self._judge(math.inf, unsealed=False, without=())
+        self._report = self._lab.paste(commands[0])
+        self._judge(math.inf, unsealed=False, without=without)
 
     def lose(self, name: str) -> None:
         """Destroy a machine and its disk without shutting it down."""

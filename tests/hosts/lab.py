@@ -268,7 +268,10 @@ class Lab:
 
     def paste(self, command: str) -> str:
         """Run a printed command in the administrator's shell, and return its output."""
-        status, output = self._run(["bash", "-c", command], None)
+        shell = ["bash", "-c", command]
+        if self.bastion and not self.direct:
+            shell = self.bastion.command_outside(shell)
+        status, output = self._run(shell, None)
         if status:
             raise PlayFailed(f"{command} ended with {status}:\n{output[-12000:]}")
         return output

@@ -54,6 +54,7 @@ def installed(tmp_path: pathlib.Path) -> t.Iterator[Installed]:
 
 def test_an_interrupted_recovery_keeps_the_longer_log(cluster: LocalCluster) -> None:
     arguments = quorum_loss.lose_two_of_four(cluster)
+    cluster.variables["holdfast_override"] = "fencing"
     quorum_loss.check_preview(cluster)
     # These products change their membership only when they are unsealed.
     for task in ("Unseal the servers that have data", "Let every server join"):

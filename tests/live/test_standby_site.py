@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 
 import pytest
@@ -71,9 +72,16 @@ def test_a_minority_of_the_voters_takes_over(cluster):
         cluster.stop(name)
     quorum_loss.disconnect(cluster, "n2", "n3")
     quorum_loss.wait_for_no_leader(cluster, "n1")
-    cluster.variables["holdfast_node_cluster_addr"] = f"{{{{ '' if node_number else '{cluster.url('n4')}' }}}}"
-    cluster.play("recover_quorum", *quorum_loss.CONFIRMED, "-e", "holdfast_remove=n2,n3")
+    refusal = cluster.play("recover_quorum", *quorum_loss.CONFIRMED, "-e", "holdfast_remove=n2,n3", fails=True).output
+    advice = re.search(r"as (\S+) for n1 in the inventory\. Run: (.*)", refusal)
+    assert advice, refusal
+    address, command = advice.groups()
+    subprocess.run(command, shell=True, env=cluster.environment, stdin=subprocess.DEVNULL, check=True)
     quorum_loss.write(cluster, "n1", "sys/mounts/after", {"type": "kv"})
+    sites.use_zones(cluster, "")
+    assert "the lost servers may take it back" in sites.play(cluster, "build", "--limit", "n1", fails=True)
+    cluster.variables["holdfast_node_cluster_addr"] = f"{{{{ '' if node_number else '{address}' }}}}"
+    assert "n2, n3: no longer in the cluster" in sites.play(cluster, "build", "--limit", "n2,n3", fails=True)
 
     cluster.use_hosts("n2", "n3")  # The old site starts again, and knows nothing of the recovery.
     cluster.play("build")

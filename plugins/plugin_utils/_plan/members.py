@@ -26,12 +26,13 @@ class Members(t.NamedTuple):
     lineage: history.Lineage | None = None  # None means unknown, as in a record of version 0.6.0 or earlier.
     wiped: list[str] | None = None  # the former addresses whose servers the playbook shrink has wiped
     discarded: list[str] | None = None  # the histories whose hosts the old side has taken over
+    lost: list[str] | None = None  # the hosts that a quorum recovery has left out, and that have not joined since
 
     def after(self, earlier: Members | None, with_data: t.Collection[str] = ()) -> Members:
         """Return this record, completed with what still holds of the `earlier` one.
 
-        The wiped addresses and the discarded histories always stay. The lineage stays if the cluster is the same, and
-        has one of its earlier servers.
+        The wiped addresses, the discarded histories and the lost hosts always stay. The lineage stays if the cluster is
+        the same, and has one of its earlier servers.
 
         `with_data` lists the servers that had data before the run. If none of them is in the earlier record, a failover
         test has ended: the original servers have taken back the recovered hosts. The test's history is then discarded.
@@ -39,7 +40,7 @@ class Members(t.NamedTuple):
         if earlier is None:
             return self
         wiped = {*(earlier.wiped or ()), *(self.wiped or ())} - set(self.servers)
-        record = self._replace(wiped=sorted(wiped) or None, discarded=earlier.discarded)
+        record = self._replace(wiped=sorted(wiped) or None, discarded=earlier.discarded, lost=earlier.lost)
         if earlier.lineage is None or not set(self.servers) & set(earlier.servers):
             return record
         if self.cluster_id and earlier.cluster_id and self.cluster_id != earlier.cluster_id:
@@ -61,6 +62,8 @@ def read(path: str) -> Members | None:
             members = members._replace(wiped=list(map(str, fields["wiped"])))
         if "discarded" in fields:
             members = members._replace(discarded=list(map(str, fields["discarded"])))
+        if "lost" in fields:
+            members = members._replace(lost=list(map(str, fields["lost"])))
         if "lineage" not in fields:
             return members
         lineage = history.parse(" ".join(fields["lineage"]))
@@ -79,6 +82,12 @@ def read_if_intact(path: str) -> Members | None:
         return read(path)
     except (OSError, ValueError):
         return None
+
+
+def lost_hosts(path: str) -> list[str]:
+    """Return the hosts that a quorum recovery has left out, as far as this controller knows."""
+    record = read_if_intact(path)
+    return list(record.lost or ()) if record else []
 
 
 def write(path: str, members: Members) -> None:

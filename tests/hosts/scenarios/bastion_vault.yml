@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: through a bastion, Vault (or OpenBao) is installed from a mirror, and recovered without that mirror or a cache
+about: through a bastion, Vault (or OpenBao) is installed from a mirror, and recovered without that mirror or a cache;
+  the lost hosts of a first recovery return, and those of a second one are destroyed
 outage: .inf
 bastion: bookworm
 steps:
@@ -9,6 +10,28 @@ steps:
   - variables: {holdfast_proxy: ssh}
   - play: build
   - play: snapshot
+
+  - reboot: [vault2, vault3]
+  - shell: ip link set vault2 down && ip link set vault3 down
+  - play: recover_quorum
+    variables: {holdfast_confirm: production, holdfast_remove: [vault2, vault3]}
+    fails: If the lost hosts may come back
+    unused: true
+  - follow: holdfast_node_cluster_addr
+    without: [vault2, vault3]
+  - shell: ip link set vault2 up && ip link set vault3 up
+  - play: unseal
+    fails: 'vault2, vault3: not unsealed'
+    without: [vault2, vault3]
+  - play: recover_quorum
+    variables: {holdfast_confirm: production}
+    fails: The inventory lacks a cluster port
+    without: [vault2, vault3]
+  - variables: {holdfast_node_cluster_addr: "https://{{ ansible_host }}:8202"}
+  - play: recover_quorum
+    variables: {holdfast_confirm: production}
+  - play: unseal
+
   - lose: vault3
   - shell: sleep 2  # From now on, a write is acknowledged only when vault2 has it.
   - lose: vault1
@@ -16,3 +39,6 @@ steps:
   - offline: .cache/holdfast
   - play: recover_quorum
     variables: {holdfast_confirm: production, holdfast_remove: [vault1, vault3]}
+    fails: If the lost hosts are destroyed
+    unused: true
+  - follow: holdfast_override=fencing

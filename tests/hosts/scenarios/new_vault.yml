@@ -81,7 +81,7 @@ steps:
   # One of the two voters is destroyed under load. The other recovers the cluster, and the bare host joins it.
   - lose: vault1
   - play: recover_quorum
-    variables: {holdfast_confirm: production, holdfast_remove: vault1}
+    variables: {holdfast_confirm: production, holdfast_remove: vault1, holdfast_override: fencing}
     outage: .inf
   - shell: |
       set -e

@@ -52,6 +52,7 @@ RECOVER_QUORUM = Playbook[RunInputs](
     steps={
         "read": Step(steps.all_hosts, Stage.READ),
         "plan": Step(steps.recover, Stage.PLAN),
+        "record_lost_hosts": Step(steps.record_lost_hosts),
         "plan_joins": Step(steps.plan_joins, Stage.REVISE),
         "check_members": Step(steps.check_members),
         "start_history": Step(steps.start_history),

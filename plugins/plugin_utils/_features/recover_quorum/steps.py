@@ -28,7 +28,7 @@ from ..._plan.run_inputs import RunInputs
 from ..servers import build, firewall, ports, version_change
 from ..snapshot import histories
 from ..status import leaders
-from . import failover, recovery
+from . import failover, fence, recovery
 from .plan import RecoveryPlan
 
 FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
@@ -151,6 +151,20 @@ def check_members(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) 
     return {}
 
 
+def record_lost_hosts(inputs: RunInputs, _run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:
+    """Record on the controller which hosts still have the old data, for the runs that do not inspect the survivor."""
+    if inputs.check_mode or plan["stage"] == "finished":
+        return {}
+    names = {host.node_id: host.name for host in _hosts(inputs)}
+    lost = [names.get(node_id, node_id) for node_id in plan["survivor"]["absent"]]
+    try:
+        jobs.record_lost_hosts(inputs, lost, emptied=[*plan["stopping"], *plan["starting"]])
+    except OSError as exc:
+        warning = f"{inputs.paths.mark} cannot be written ({exc.strerror}), so unseal does not know the lost hosts"
+        return {"warnings": [warning]}
+    return {}
+
+
 def start_history(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:
     """Record that the recovered cluster's snapshots belong to a new history."""
     # The controller tells the two sides apart by their addresses. The end of the run reports a failure to write them.
@@ -214,8 +228,8 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
         return work
     _check_survivor(inputs, decision)
     failover.check_return(inputs, hosts, decision, leading)
-    addresses = {host.name: _address(inputs, host) for host in hosts if host.installed and not host.lost}
-    work["fencing"] = failover.hosts_to_fence(inputs, hosts, decision, addresses, firewalled=work["pruning"])
+    addresses = _addresses(inputs, hosts)
+    work["fencing"] = fence.hosts_to_fence(inputs, hosts, decision, addresses, firewalled=work["pruning"])
     auto_unseals = _report(inputs, decision.survivor.name)["auto_unseal"]
     starting = [host for host in hosts if host.installed and not host.lost]
     preflight_hosts = []
@@ -390,6 +404,11 @@ def _address(inputs: RunInputs, survivor: recovery.Host) -> str:
     return hostport(url(address, CLUSTER_PORT))
 
 
+def _addresses(inputs: RunInputs, hosts: t.Sequence[recovery.Host]) -> dict[str, str]:
+    """Return the cluster address of each host whose server the run starts."""
+    return {host.name: _address(inputs, host) for host in hosts if host.installed and not host.lost}
+
+
 def _former_members(decision: recovery.Decision) -> list[str]:
     """Return the old members that have come back since an earlier run recovered the cluster."""
     return [] if decision.stage == "recover" else [host.name for host in decision.emptied]
@@ -439,6 +458,7 @@ def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: rec
     absent = [names.get(node_id, f"the host of {node_id}") for node_id in decision.absent]
     absent += [host.name for host in hosts if not host.reached and host.name not in absent]
     warnings = failover.role_warnings(inputs, hosts, decision)
+    warnings += fence.reminders(inputs, hosts, decision, _addresses(inputs, hosts))
     if absent and inputs.active_zone:
         warnings.append(
             f"Keep clients away from {', '.join(absent)}, which may still serve the old data. When they are back, run "

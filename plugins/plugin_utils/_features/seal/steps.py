@@ -18,6 +18,7 @@ from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers import data_key
 from ..status import closing, leaders, successors
+from . import former_members
 
 CATCH_UP_TIMEOUT_S = 15
 NO_RESTARTS = "unseal uses only the API"
@@ -33,15 +34,9 @@ def warn_of_new_leader(inputs: RunInputs, run_module: RunModule, _plan: Plan) ->
     return {}
 
 
-def without_lost_site(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
-    """Leave the hosts in holdfast_remove sealed if there is an active zone, because they belong to the lost site."""
-    if not inputs.active_zone:
-        return {}
-    return {"play_urls": [member.url for host, member in inputs.members.items() if host in inputs.play_hosts]}
-
-
 def check_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Run the closing check, and report the servers that needed no key, and those that need a restart."""
+    former_members.check_none_was_left(inputs, plan)
     hosts = [host for host in inputs.play_hosts if "before" in plan and host in plan["before"]["unsealed"]]
     notes = [f"already unsealed: {', '.join(hosts)}"] if hosts else []
     returned = _read_returned(inputs, run_module, plan)

@@ -307,7 +307,8 @@ def _remember(inputs: RunInputs, memory: members.Members) -> None:
     if has_home and memory.cluster_id and not inputs.check_mode:
         earlier = members.read_if_intact(inputs.paths.mark)
         merged = memory.after(earlier)
-        members.write(inputs.paths.mark, memory._replace(wiped=merged.wiped, discarded=merged.discarded))
+        memory = memory._replace(wiped=merged.wiped, discarded=merged.discarded, lost=merged.lost)
+        members.write(inputs.paths.mark, memory)
 
 
 def record_ancestors(inputs: RunInputs, cluster_id: str, lineage: Lineage, with_servers: bool = False) -> None:

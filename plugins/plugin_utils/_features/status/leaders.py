@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus, Preflight
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import describe_rivals, rival_leaders, still_lost
+from ..._plan import members
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
 from ..._plan.run_inputs import RunInputs
@@ -74,8 +76,14 @@ def rival_warnings(inputs: RunInputs, run_module: RunModule, hosts: t.Iterable[s
 
 
 def lost_members(inputs: RunInputs, preflight: Preflight) -> set[str]:
-    """Return the node IDs that a quorum recovery has left out, as far as the inspected hosts know."""
+    """Return the node IDs that a quorum recovery has left out, as far as the inspected hosts know.
+
+    If the run leaves out hosts, the survivor may be one of them, so the controller's record counts too.
+    """
     recorded: list[str] = []
+    if inputs.left_out(inputs.wanted):
+        lost_hosts = members.lost_hosts(inputs.paths.mark)
+        recorded += [member.node_id for host, member in inputs.members.items() if host in lost_hosts]
     for host in inputs.play_hosts:
         recorded += inputs.registered(host).inspection.get("lost_members", ())
     return still_lost(recorded, preflight["leader"], preflight["roles"])
@@ -84,8 +92,8 @@ def lost_members(inputs: RunInputs, preflight: Preflight) -> set[str]:
 def check_former_members(inputs: RunInputs, preflight: Preflight) -> None:
     """Raise RaftError if the run would start servers that have the data from before a recovery, or let them connect."""
     lost = lost_members(inputs, preflight)
-    if inputs.active_zone and preflight["roles"]:  # The host with the record may be outside the run.
-        lost |= {member.node_id for member in inputs.members.values()} - set(preflight["roles"])
+    if preflight["roles"]:
+        lost |= {inputs.members[host].node_id for host in _maybe_lost(inputs)} - set(preflight["roles"])
     former = []
     for host, member in inputs.members.items():
         has_data = host in inputs.play_hosts and inputs.registered(host).inspection.get("has_data")
@@ -97,3 +105,29 @@ def check_former_members(inputs: RunInputs, preflight: Preflight) -> None:
             "second leader, so nothing was changed. After a recovery, the playbook recover_quorum lets them join "
             f"again. To go on without them, set holdfast_remove={','.join(former)}"
         )
+
+
+def _maybe_lost(inputs: RunInputs) -> list[str]:
+    """Return the hosts that count as lost unless they are members, because the record may be outside the run."""
+    if inputs.active_zone:
+        return list(inputs.members)
+    if not inputs.left_out(inputs.wanted):
+        return []
+    return [host for host in inputs.members if inputs.registered(host).inspection.get("raft_address")]
+
+
+def check_fence_is_kept(inputs: RunInputs) -> None:
+    """Raise RaftError if the inventory changes only the cluster port of a recovered server of OpenBao or Vault."""
+    for host in inputs.play_hosts:
+        inspection = inputs.registered(host).inspection
+        stored = inspection.get("raft_address")
+        if not stored or not inspection.get("lost_members") or host not in inputs.members:
+            continue
+        stored_name, stored_port = endpoint(stored)
+        name, port = endpoint(inputs.members[host].cluster_addr)
+        if name == stored_name and port != stored_port:
+            raise RaftError(
+                f"Since a quorum recovery, {host} has the cluster port {stored_port}. At the port {port}, the lost "
+                f"servers may take it back, so nothing was changed. Set holdfast_node_cluster_addr=https://{stored} "
+                "for it in the inventory"
+            )

@@ -352,7 +352,7 @@ def test_the_survivor_keeps_its_identity(variables, of_host, report, survivor):
         {"node_id": name, "address": address, "voter": True}
         for name, address in (("a", "n1:8201"), ("b", "10.0.0.2:9201"))
     ]
-    run = Recovery(variables, n1=data(members=members, **report), n2=empty())
+    run = Recovery({**variables, "holdfast_override": "fencing"}, n1=data(members=members, **report), n2=empty())
     run.hosts["n1"].update(of_host)
     found = run.plan()["survivor"]
     assert (found["node_id"], found["address"]) == survivor

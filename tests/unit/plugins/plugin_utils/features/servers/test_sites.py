@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_qu
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import switchover
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
-from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
+from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     JUDGED,
     Servers,
@@ -204,42 +204,6 @@ def survivors(**facts):
     peers = tuple(Peer(name, f"{name}:8201", name == "n1") for name in ZONES)
     hosts = [Host(name, name, members=peers, **facts) for name in ("n2", "n3")]
     return hosts, Decision("recover", hosts[0], (hosts[1],), ("n1",))
-
-
-def fence(ports=(8201, 8201), firewalled=(), cluster_id="", active="west", **variables):
-    addresses = {name: f"{name}:{port}" for name, port in zip(("n2", "n3"), ports)}
-    run = run_inputs("recover_quorum", hosts=sites(active), **variables)
-    return failover.hosts_to_fence(run, *survivors(cluster_id=cluster_id), addresses, firewalled)
-
-
-@pytest.mark.parametrize(
-    "options",
-    [
-        {},
-        {"ports": (8301, 8201)},
-        {"firewalled": ["n2"]},
-        {**OVERRIDES, "holdfast_force": False, "holdfast_override": all_checks_except("fencing")},
-        {"check_mode": True},
-    ],
-)
-def test_every_survivor_of_openbao_needs_a_fence(options):
-    with pytest.raises(RaftError, match="n3 back, and all writes since the failover are lost"):
-        fence(**options)
-
-
-@pytest.mark.parametrize(
-    ("options", "fencing"),
-    [
-        ({"firewalled": ["n2", "n3"]}, ["n2", "n3"]),
-        ({"ports": (8301, 8301)}, []),
-        ({"holdfast_force": True}, []),
-        ({"holdfast_override": "fencing"}, []),
-        ({"active": ""}, []),
-        ({"cluster_id": "c1", "firewalled": ["n2", "n3"]}, []),
-    ],
-)
-def test_the_fences_of_a_failover(options, fencing):
-    assert fence(**options) == fencing
 
 
 @pytest.mark.parametrize(
