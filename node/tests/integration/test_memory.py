@@ -90,7 +90,7 @@ def test_a_server_cannot_be_dumped(make_cluster: Callable[[int], ServerGroup]) -
     folder = Path(f"/proc/{server.process.pid}")
     assert re.search(r"Max core file size +0 +0 ", (folder / "limits").read_text())
     assert re.search(r"VmLck:\s+[1-9]", (folder / "status").read_text())
-    assert "keys are never swapped out" in server.log.read_text()
+    assert "the memory of keys is locked" in server.log.read_text()
 
 
 @pytest.mark.parametrize(

@@ -14,7 +14,7 @@ steps:
     changed: 0
   - shell: journalctl -u holdfast
     host: all
-    prints: keys are never swapped out
+    prints: the memory of keys is locked
   - shell: systemd-analyze security --no-pager --threshold=15 holdfast  # at most 1.5 of 10
     host: all
   - shell: rm /etc/systemd/system/holdfast.service.d/late.conf && systemctl daemon-reload

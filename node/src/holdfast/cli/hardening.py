@@ -33,4 +33,4 @@ def protect(disable_mlock: bool | None, logger: logging.Logger) -> str:
                 "the limit for locked memory (ulimit -l, LimitMEMLOCK in systemd), or leave disable_mlock out"
             ) from None
         return f"keys may be swapped out: their memory cannot be locked ({error.strerror})"
-    return "keys are never swapped out"
+    return "the memory of keys is locked; other secrets can reach swap unless the unit or the host forbids that"

@@ -175,7 +175,6 @@ def unit(
     if plugins.downloads:
         writable.append(plugins.directory)
     environment = f"EnvironmentFile={paths.environment}\n" if has_environment else ""
-    swap = "" if paths.kind == HOLDFAST else NO_SWAP  # Only holdfast locks its keys in memory.
     lists_interfaces = "mdns" in extras or paths.kind != HOLDFAST
     netlink = " AF_NETLINK" if lists_interfaces else ""
     dependencies = ""
@@ -199,7 +198,6 @@ def unit(
         command=" ".join(command(paths, home)),
         writable=" ".join(writable),
         what=paths.kind.name,
-        swap=swap,
         netlink=netlink,
         outputs="\n".join(["", OUTPUTS, *outputs, ""]) if outputs else "",
         capabilities=LOW_PORT_CAPABILITY if _lacks_low_port_capability(options) else "",
@@ -244,7 +242,8 @@ TimeoutStartSec=300
 TimeoutStopSec=60
 LimitNOFILE=65536
 LimitCORE=0
-{swap}UMask=0077
+MemorySwapMax=0
+UMask=0077
 
 # What the node never needs, it cannot do.
 NoNewPrivileges=yes

@@ -19,7 +19,7 @@ import pytest
 from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.products import OPENBAO, VAULT, Product
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config as files
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import rendering, unit_file
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.config_file import ConfigFile
@@ -297,7 +297,7 @@ def test_every_string_reaches_the_server_unchanged(tmp_path: pathlib.Path) -> No
     assert json.loads(done.stdout) == strings
 
 
-@pytest.mark.parametrize("kind", [OPENBAO, VAULT], ids=lambda kind: kind.name)
+@pytest.mark.parametrize("kind", [HOLDFAST, OPENBAO, VAULT], ids=lambda kind: kind.name)
 def test_the_unit_disables_swap_and_keeps_names_on_one_line(kind: Product) -> None:
     wish = options(cluster_name="a\nUser=root\\")
     lines = unit_file.unit(wish, files.InstancePaths.of(wish, kind), "bao", "/opt", False, [], "digest").splitlines()
