@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import typing as t
 
@@ -25,6 +26,8 @@ SUFFIXES = {
     "timeout": "CLIENT_TIMEOUT",
     "token": "TOKEN",
 }
+# A cluster's file `env` sets this to the SHA-256 of the token that it exports, a space, and the cluster's home.
+TOKEN_MARK = "HOLDFAST_TOKEN_MARK"
 
 
 def names(suffix: str) -> list[str]:
@@ -35,6 +38,16 @@ def names(suffix: str) -> list[str]:
 def value(environment: t.Mapping[str, str], suffix: str) -> str:
     """Return the value of BAO_X or else of VAULT_X, or an empty string."""
     return next(filter(None, map(environment.get, names(suffix))), "")
+
+
+def token_for(environment: t.Mapping[str, str], home: str) -> str:
+    """Return the token for the cluster with that home, or an empty string. One of another cluster is skipped."""
+    digest, _blank, marked_home = environment.get(TOKEN_MARK, "").partition(" ")
+    is_own_mark = os.path.realpath(marked_home) == os.path.realpath(home)
+    for token in filter(None, map(environment.get, names("TOKEN"))):
+        if is_own_mark or hashlib.sha256(os.fsencode(token)).hexdigest() != digest:
+            return token
+    return ""
 
 
 def means_skip(text: str) -> bool:

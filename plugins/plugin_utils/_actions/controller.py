@@ -19,6 +19,7 @@ from ansible.plugins.action import ActionBase
 from ...module_utils._base import symptoms
 from ...module_utils._base.connections import PortState
 from ...module_utils._base.errors import RaftError
+from ...module_utils._cluster import client_variables
 from .._ansible import internals
 from .._ansible.forked import fork_modules
 from .._ansible.vault_files import serve_cipher, use_passwords
@@ -31,6 +32,7 @@ TOKEN = ("token", "token_file", "token_command")
 CONNECTION_OPTIONS = ("url", "ca_cert", *TOKEN)
 ROUTE_OPTIONS = ("proxy", "tls_server_name")
 API_KEYS = (*CONNECTION_OPTIONS, *SHARES, *ROUTE_OPTIONS)
+HOME_KEY = "_home"  # Only the playbooks' holdfast_api has it.
 # The options that each module takes from holdfast_api. doc_fragments/_connection.py names the exceptions.
 API_OPTIONS = {
     "raft_bootstrap": ("ca_cert", *SHARES),
@@ -101,7 +103,19 @@ def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapp
     defaults = {name: value for name, value in api.items() if name in wanted}
     if module == "raft_snapshot":  # Its own options for keys belong to the snapshot.
         defaults.update({f"cluster_{name}": api[name] for name in SHARES if api.get(name)})
-    return {**defaults, **arguments}
+    options = {**defaults, **arguments}
+    return _shielded_from_the_shell(module, options, api[HOME_KEY]) if HOME_KEY in api else options
+
+
+def _shielded_from_the_shell(module: str, options: Values, home: str) -> Values:
+    """Return a playbook's options, so that the shell supplies neither another cluster's token nor `*_SKIP_VERIFY`."""
+    shielded = dict(options)
+    takes_token = "token" in API_OPTIONS.get(module, CONNECTION_OPTIONS)
+    if takes_token and options.get("token") is None and client_variables.TOKEN_MARK in os.environ:
+        shielded["token"] = client_variables.token_for(os.environ, home)
+    if os.path.isfile(options.get("ca_cert") or ""):
+        shielded.setdefault("validate_certs", True)
+    return shielded
 
 
 def with_first_server(arguments: Values, api: t.Mapping[str, t.Any], environment: t.Mapping[str, t.Any]) -> Values:
@@ -123,7 +137,7 @@ def api_error(api: object) -> str:
     if not isinstance(api, dict):
         return "holdfast_api is not a dictionary; nothing was changed. Write it like {url: ADDRESS, token_file: PATH}"
     # A missing space after a colon makes the value a part of the key.
-    unknown_keys = sorted(re.sub(r"(?s)([^\w-]).+", r"\1...", str(key)) for key in api if key not in API_KEYS)
+    unknown_keys = sorted(re.sub(r"(?s)([^\w-]).+", r"\1...", str(key)) for key in set(api) - {*API_KEYS, HOME_KEY})
     if not unknown_keys:
         return ""
     return (

@@ -317,6 +317,7 @@ class RunInputs:
         return {
             "url": [member.url for member in self.members.values()],
             "ca_cert": self.paths.certificates.trusted,
+            "_home": self.paths.home,
             **options,
         }
 

@@ -17,6 +17,7 @@ import typing as t
 
 from ...module_utils._base import durable
 from ...module_utils._base.errors import RaftError
+from ...module_utils._cluster.client_variables import TOKEN_MARK
 from ...module_utils._host.facts import text_of
 
 COMMAND_LINK = ".command/holdfast"  # below the cluster's home
@@ -36,6 +37,22 @@ for _holdfast_file in "$0" "$_holdfast_fd/10" "$_holdfast_fd/11" "$_holdfast_fd/
     _holdfast_home=${{_holdfast_file%/*}}
   fi
 done
+"""
+
+DIGEST = "python3 -c 'import hashlib, sys; print(hashlib.sha256(sys.stdin.buffer.read()).hexdigest())'"
+DROP_MARKED_TOKEN = f"""\
+# A token from an earlier file must not go to this cluster.
+if [ -n "${{{TOKEN_MARK}:-}}" ]; then
+  for _holdfast_name in BAO_TOKEN VAULT_TOKEN; do
+    _holdfast_token=$(printf %s "$(printenv "$_holdfast_name")" | {DIGEST})
+    [ "$_holdfast_token" != "${{{TOKEN_MARK}%% *}}" ] || unset "$_holdfast_name"
+  done
+  unset {TOKEN_MARK} _holdfast_name
+fi
+"""
+MARK_TOKEN = f"""\
+{TOKEN_MARK}="$(printf %s "$_holdfast_token" | {DIGEST}) $_holdfast_home"
+export {TOKEN_MARK}
 """
 
 # A new session has no terminal, so ansible-vault cannot prompt.
@@ -68,8 +85,9 @@ def render(home: str, api: t.Mapping[str, t.Any], program: str) -> str:
         text += _export("CACERT", _word(home, api["ca_cert"]))
     if api.get("tls_server_name"):
         text += _export("TLS_SERVER_NAME", shlex.quote(api["tls_server_name"]))
+    text += DROP_MARKED_TOKEN
     if token_command := _token_command(home, api):
-        text += f"if _holdfast_token=$({token_command}); then\n{_export('TOKEN', '$_holdfast_token')}fi\n"
+        text += f"if _holdfast_token=$({token_command}); then\n{_export('TOKEN', '$_holdfast_token')}{MARK_TOKEN}fi\n"
     if program:
         command = _command_path(home, program)
         text += f"[ ! -f {_word(home, command)} ] || PATH={_word(home, os.path.dirname(command))}:$PATH\n"

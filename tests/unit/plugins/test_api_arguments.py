@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+import os
 import pathlib
 import subprocess
 import sys
@@ -15,6 +16,7 @@ import yaml
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.action.api_action import ActionModule
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import client_variables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import exposed_keys_warning
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     API_OPTIONS,
@@ -23,6 +25,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller 
     with_first_server,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import internals
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import shell_file
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 API = {
     "url": ["https://a"],
@@ -188,3 +192,47 @@ def test_bootstrap_gets_no_address_where_its_environment_is_unknown(
     action = ActionModule(task, mock.Mock(transport=transport), None, None, templar, None)
     action._apply_api({"holdfast_api": API})
     assert task.args.get("url") == url
+
+
+def sourced(tmp_path: pathlib.Path, script: str) -> dict[str, str]:
+    """Return the environment after a script that sources the files `env` of clusters. `bare` stores no token."""
+    for name in ("production", "staging", "bare"):
+        home = tmp_path / name
+        home.mkdir()
+        (home / "token").write_text(f"s.{name}")
+        token_file = "" if name == "bare" else f"{home}/token"
+        (home / "env").write_text(shell_file.render(str(home), {**API, "token_file": token_file}, ""))
+    command = ["sh", "-euc", f"{script}; env -0"]
+    output = subprocess.check_output(command, cwd=tmp_path, env={"PATH": os.environ["PATH"]}, text=True)
+    return dict(entry.split("=", 1) for entry in output.split("\0") if entry)
+
+
+@pytest.mark.parametrize(
+    ("script", "cluster", "token"),
+    [
+        (". production/env", "production", "s.production"),
+        (". production/env", "staging", ""),
+        (". production/env; . staging/env", "staging", "s.staging"),
+        (". production/env; . staging/env", "production", ""),
+        (". production/env; . bare/env", "bare", ""),
+        (". production/env; VAULT_TOKEN=s.own", "staging", "s.own"),
+        (". production/env; VAULT_TOKEN=s.own; . bare/env", "bare", "s.own"),
+    ],
+)
+def test_a_playbook_skips_the_token_of_another_clusters_shell_file(tmp_path, script, cluster, token):
+    environment = sourced(tmp_path, script)
+    run = run_inputs("status", env=environment, holdfast_home=str(tmp_path / cluster))
+    assert run.paths.keys.has_separate_token == bool(token)
+    with mock.patch.dict(os.environ, environment):
+        options = with_api_defaults("raft_info", {}, run.api())
+        assert options.get("token", client_variables.value(os.environ, "TOKEN")) == token
+        assert "token" not in with_api_defaults("raft_unseal", {}, run.api())
+
+
+@pytest.mark.parametrize(
+    ("ca_cert", "arguments", "expected"),
+    [(__file__, {}, True), (__file__, {"validate_certs": False}, False), ("", {}, None)],
+)
+def test_a_playbook_with_a_ca_file_verifies_whatever_the_shell_says(ca_cert, arguments, expected):
+    api = run_inputs("unseal", holdfast_pki=False, holdfast_ca_cert=ca_cert).api()
+    assert with_api_defaults("raft_unseal", arguments, api).get("validate_certs") is expected

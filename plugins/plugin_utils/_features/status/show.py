@@ -30,7 +30,7 @@ from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.probing import Check
 from ....module_utils._http.proxy.connect import has_routes
-from ..._actions.controller import with_api_defaults
+from ..._actions.controller import HOME_KEY, with_api_defaults
 from ..._plan import changes, command_line, jobs, restore_record, shell_file
 from ..._plan.inventory.values import Variables, flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
@@ -284,7 +284,7 @@ def _with_settled_health(inputs: RunInputs, run_module: RunModule, plan: Plan, i
 
 def _commands(inputs: RunInputs, plan: Plan) -> Shell:
     """Return the way to run playbooks and modules on this cluster, with the options of the current run."""
-    api = {name: value for name, value in plan["api"].items() if value}
+    api = {name: value for name, value in plan["api"].items() if value and name != HOME_KEY}
 
     def module_options(module: str, arguments: t.Mapping[str, t.Any]) -> Options:
         trust = {"leader_ca_cert_file": api["ca_cert"]} if module == "raft_join" and "ca_cert" in api else {}

@@ -42,14 +42,14 @@ class Keys:
     has_separate_token: bool
 
     @classmethod
-    def of(cls, variables: RunVariables, directory: str, environment: Environment) -> Keys:
+    def of(cls, variables: RunVariables, directory: str, environment_token: str) -> Keys:
         command = variables.argv("holdfast_shares_command")
         file = ""
         if not command:
             file = _existing(variables.path("holdfast_shares_file", f"{directory}/init.json"))
         token_file = _existing(variables.path("holdfast_token_file"))
         token_command = variables.argv("holdfast_token_command")
-        token = variables.text("holdfast_token") or client_variables.value(environment, "TOKEN")
+        token = variables.text("holdfast_token") or environment_token
         if token_file or token_command or token:
             return cls(file, command, token_file, token_command, has_separate_token=True)
         return cls(file, command, file, command, has_separate_token=False)
@@ -151,7 +151,7 @@ class ControllerPaths:
         """Derive the paths of the cluster `name` from the run's variables."""
         home = home_of(variables, name)
         secrets = _existing(variables.path("holdfast_secrets_dir", f"{home}/secrets"))
-        keys = Keys.of(variables, secrets, environment)
+        keys = Keys.of(variables, secrets, client_variables.token_for(environment, home))
         state = variables.path("holdfast_state_dir")
         snapshots = variables.path("holdfast_snapshot_dir", f"{home}/snapshots")
         certificates = Certificates.of(variables, home, is_managed, environment)
