@@ -187,7 +187,7 @@ def certificates(server: Api) -> Results:
     authority = builder.add_extension(x509.BasicConstraints(True, None), True).sign(KEY, hashes.SHA256())
     certificate = _issued(server, "sign-verbatim", csr=authority.public_bytes(PEM).decode(), ttl=60)
     yield "verbatim CA", bool(certificate) and any(getattr(item.value, "ca", False) for item in certificate.extensions)
-    server.call("pki/roles/r", **role, generate_lease=True)
+    server.request("POST", "pki/roles/r", {**role, "generate_lease": True})  # holdfast refuses it.
     yield "certificate with a lease", bool(server.call("pki/issue/r", common_name="a.example")["lease_id"])
     server.call("pki/roles/r", **{**role, "key_type": "any"})
     yield "chosen key type", _issued(server, "issue/r", key_type="ed25519") is not None

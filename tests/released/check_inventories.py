@@ -23,6 +23,9 @@ from versions import LATEST
 
 HERE = Path(__file__).resolve().parent
 
+# The changelog's upgrade steps, as replacements in the recorded inventory and requests.
+UPGRADE_STEPS = {"generate_lease: true": "generate_lease: false", '"generate_lease": true': '"generate_lease": false'}
+
 
 class Site:
     """A released inventory, completed by local hosts. `hosts` has the variables of each."""
@@ -115,9 +118,21 @@ def check(checkout: Path, version: Path) -> list[str]:
         return faults + check_reruns(site)
 
 
+def copy_upgraded(version: Path, folder: Path) -> Path:
+    """Copy the version's inventory and requests to `folder`, with the upgrade steps applied."""
+    for name in ("inventory.yml", "configure.jsonl"):
+        text = (version / name).read_text()
+        for old, new in UPGRADE_STEPS.items():
+            text = text.replace(old, new)
+        (folder / name).write_text(text)
+    return folder
+
+
 def main() -> int:
     checkout = Path(sys.argv[1]).resolve()
-    return report([f"{LATEST}, inventory: {fault}" for fault in check(checkout, HERE / LATEST)])
+    with tempfile.TemporaryDirectory(prefix="holdfast-released-") as folder:
+        faults = check(checkout, copy_upgraded(HERE / LATEST, Path(folder)))
+    return report([f"{LATEST}, inventory: {fault}" for fault in faults])
 
 
 if __name__ == "__main__":

@@ -20,14 +20,13 @@ def test_the_engines_work_after_a_move(direction: str, tmp_path: pathlib.Path) -
     inventory = tmp_path / "inventory"
     with started(source, tmp_path / "old") as old, started(target, tmp_path / "new") as new:
         checks = [fill(old) for fill in used_engines.ALL]
-        call(old, "pki/roles/leased", {"generate_lease": True})
+        call(old, "pki/roles/leased", {"generate_lease": source != HOLDFAST})
         proof(old, "recorded", inventory, report={"to": product(target)})
         snapshot, keys = saved(old)
         snapshot, report = accept_all(snapshot, product(target), keys)
-        consents = {"holdfast": ["crl-renewal"], "vault": ["rsa-padding"], "openbao": []}[product(source)]
-        assert {item["name"] for item in report["left_behind"]} == {"certificate-leases", *consents}, report[
-            "left_behind"
-        ]
+        leases = "certificate-leases"
+        consents = {"holdfast": {"crl-renewal"}, "vault": {leases, "rsa-padding"}, "openbao": {leases}}
+        assert {item["name"] for item in report["left_behind"]} == consents[product(source)], report["left_behind"]
         restore(new, old, snapshot.read_bytes())
         assert differences(new, inventory, report) == {}
         for check in checks:

@@ -157,7 +157,7 @@ def test_an_export_applies_to_an_empty_cluster_or_lists_what_it_needs(server, wa
     listed = {"servers/roles/web (issuer_ref)", "root-ca/roles/web (issuer_ref)", "sys/policies/acl/pinned (policy)"}
     server.call("servers/config/urls", ocsp_servers="http://ca.example/ocsp")
     server.call("servers/config/crl", ocsp_expiry="1h")
-    server.call("servers/roles/leased", generate_lease=True)
+    server.call("servers/roles/leased", generate_lease=server.program != HOLDFAST)
     equal = [AUTOPILOT, "servers/config/urls", "servers/config/crl"]
     if server.program != HOLDFAST:
         for mount, issuers in (("servers", "*"), ("root-ca", issuer)):
@@ -184,6 +184,6 @@ def test_an_export_applies_to_an_empty_cluster_or_lists_what_it_needs(server, wa
         apply(empty, *entries)
         assert "was set to servers-1 but no issuing certificate" in " ".join(warnings)
         assert [empty.read(path) for path in equal] == [server.read(path) for path in equal]
-        assert empty.read("servers/roles/leased")["generate_lease"]
+        assert empty.read("servers/roles/leased")["generate_lease"] == (server.program != HOLDFAST)
         settles(empty, *entries, ROOT_CA, INTERMEDIATE)
         assert_issues(empty)

@@ -26,7 +26,6 @@ async def test_a_mount_needs_format_5_and_marks_its_snapshots(leader: Any, kind:
     [
         ("config/urls", "ocsp_servers", "http://a"),
         ("issuer/default", "ocsp_servers", "http://a"),
-        ("roles/web", "generate_lease", True),
     ],
 )
 async def test_a_later_pki_setting_needs_format_6(leader: Any, path: str, field: str, value: Any) -> None:

@@ -7,6 +7,7 @@ tests/live/test_pki.py of the collection compares its roles with OpenBao's.
 from __future__ import annotations
 
 import asyncio
+import json
 import subprocess
 import time
 from pathlib import Path
@@ -301,15 +302,25 @@ async def test_the_error_for_pkcs7_has_a_command_that_converts_it(pki: Mounted, 
     assert (await pki.write("issuers/import/bundle", pem_bundle=converted.decode()))["existing_issuers"]
 
 
-async def test_generate_lease_warns_and_makes_no_lease(pki: Mounted) -> None:
-    for method, path, body in (
-        ("PATCH", "roles/web", {"generate_lease": True}),
-        ("POST", "issue/web", {"common_name": "a.example.com"}),
-        ("POST", "sign-verbatim/web", {"csr": csr()}),
-    ):
-        response = await pki.node.done(method, f"pki/{path}", body)
+@pytest.mark.parametrize(("method", "name"), [("POST", "new"), ("PATCH", "web")])
+async def test_generate_lease_is_refused(pki: Mounted, method: str, name: str) -> None:
+    before = await pki.node.stored("logical/")
+    status, response = await pki.node.call(method, f"pki/roles/{name}", {"generate_lease": True})
+    assert (status, "Set generate_lease to false" in response["errors"][0]) == (400, True)
+    assert await pki.node.stored("logical/") == before
+
+
+async def test_a_stored_role_with_generate_lease_still_issues(pki: Mounted) -> None:
+    barrier = pki.node.core._unsealed_state.barrier
+    (key,) = (key for key in await pki.node.stored("logical/") if key.endswith("/role/web"))
+    role = json.loads((await barrier.get(key)).value)
+    await barrier.transaction({}, {key: json.dumps({**role, "generate_lease": True}).encode()})
+    for path, body in (("issue/web", {"common_name": "a.example.com"}), ("sign-verbatim/web", {"csr": csr()})):
+        response = await pki.node.done("POST", f"pki/{path}", body)
         assert "no lease is made" in response["warnings"][0]
         assert not response["lease_id"]
+    assert (await pki.node.call("PATCH", "pki/roles/web", {"ttl": 60}))[0] == 400
+    await pki.node.done("PATCH", "pki/roles/web", {"generate_lease": False})
     assert not (await pki.write("roles/brief", generate_lease=True, no_store=True))["generate_lease"]
 
 

@@ -15,7 +15,6 @@ from holdfast.engines.pki.names import Names, address_text
 from holdfast.engines.pki.parsing import Csr, load_pem
 from holdfast.engines.pki.schemas import ROLE, ROLE_PREFIX, Role
 from holdfast.engines.pki.store import Store, stored_certificate
-from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.records import encode, load
 from holdfast.framework.routes import DELETE, PATCH, READ, UPDATE, MountRequest, MountRoute
 from holdfast.logical import fields
@@ -93,8 +92,11 @@ async def _write_role(store: Store, request: MountRequest) -> Response:
             record["generate_lease"] = False
             warnings.append("generate_lease is set to false, because no_store excludes it.")
         elif values["generate_lease"]:
-            await store.use_format(CERTIFICATES_FORMAT, "generate_lease")
-            warnings.append(_NO_LEASE)
+            raise ApiError(
+                400,
+                "generate_lease is not supported: a certificate gets no lease, so it would stay valid after its token "
+                "is revoked. Set generate_lease to false in this role, and revoke certificates by serial number",
+            )
         await store.view.transaction({key: version}, {key: encode(record)})
         return Response(ROLE.shown(record), warnings=warnings or None)
 

@@ -145,7 +145,7 @@ ROLE = Schema(
         show=lambda value: value or "permit",
     ),
     flag("no_store", "Store no certificate. Standbys then sign too."),
-    flag("generate_lease", "Stored, but no lease is made. Revoke certificates by serial number."),
+    flag("generate_lease", "Must be false. Revoke certificates by serial number."),
 )
 URL_FIELDS = (
     words("issuing_certificates", "The addresses of the issuer's certificate.", parse=_urls),
