@@ -35,18 +35,22 @@ _UNSUPPORTED_ATTRIBUTES = {
 
 def parse_policy(text: str, paths: Paths) -> list[Rule]:
     """Return the effective rules of a policy. Raises PolicySyntaxError with a message for the policy's author."""
-    return read_policy(text, paths)[0]
+    return [rule for _, rule in all_rules(text, paths)]
 
 
-def read_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
-    """Return the rules of a policy, and a warning for each rule that can never apply. Raises PolicySyntaxError."""
+def read_new_policy(text: str, paths: Paths) -> tuple[list[Rule], list[str]]:
+    """Return the rules of a policy that is being written, and a warning for each rule that can never apply.
+
+    Raises PolicySyntaxError, also if such a rule denies something.
+    """
     rules = all_rules(text, paths)
-    warnings = [
-        f'the rule for path "{path}" never applies, because {name} is not an identity template; '
-        "see docs/use/identity.md"
-        for path, _ in rules
-        for name in templates.unknown(path)[:1]
-    ]
+    warnings = []
+    for path, rule in rules:
+        if unknown := templates.unknown(path):
+            cause = f'the rule for path "{path}" never applies, because {unknown[0]} is not an identity template'
+            if "deny" in rule.permission.capabilities or rule.permission.denied:
+                raise PolicySyntaxError(f"{cause}, so it would deny nothing; correct it (see docs/use/identity.md)")
+            warnings.append(f"{cause}; see docs/use/identity.md")
     return [rule for _, rule in rules], warnings
 
 

@@ -20,7 +20,7 @@ from holdfast.barrier.barrier import Barrier
 from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Acl, Rule
 from holdfast.core.policy.hcl import PolicySyntaxError, decode
-from holdfast.core.policy.parser import parse_policy, read_policy
+from holdfast.core.policy.parser import parse_policy, read_new_policy
 from holdfast.core.upgrade_guard import (
     FORMAT_MARKERS,
     IDENTITY_FORMAT,
@@ -186,7 +186,7 @@ def _compile(version: Version, name: str, stored: bytes, paths: Paths) -> _Compi
             return _Compiled(version, None, "the policy has an expiration, which is not supported")
         if not policy.text:
             return _Compiled(version, None, "the policy has no text")
-        return _Compiled(version, policy.applied(read_policy(policy.text, paths)[0]))
+        return _Compiled(version, policy.applied(parse_policy(policy.text, paths)))
     except PolicySyntaxError as error:
         return _Compiled(version, None, str(error))
     except Exception as error:
@@ -299,7 +299,7 @@ class PolicyStore:
             raise EntryTooLarge(
                 f"the policy is too large: it has {len(text)} characters, a value may have {limit} bytes"
             )
-        return text, *read_policy(text, self._paths)
+        return text, *read_new_policy(text, self._paths)
 
     @frees_space
     async def delete(self, name: str) -> None:

@@ -151,13 +151,13 @@ async def test_a_new_salt_invalidates_every_token(leader: Any) -> None:
 
 async def test_policies_are_parsed_off_the_event_loop(leader: Any, monkeypatch: Any) -> None:
     threads: list[threading.Thread] = []
-    real = store.read_policy
+    real = store.read_new_policy
 
     def parse(text: str, paths: Any) -> Any:
         threads.append(threading.current_thread())
         return real(text, paths)
 
-    monkeypatch.setattr(store, "read_policy", parse)
+    monkeypatch.setattr(store, "read_new_policy", parse)
     await token_with_policy(leader)  # writes the policy, then uses it
     assert len(threads) == 1
     assert threads[0] is not threading.main_thread()

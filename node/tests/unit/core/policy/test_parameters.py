@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import json
 from typing import Any
 
 import pytest
@@ -201,7 +202,7 @@ async def test_a_rule_with_an_unknown_template_gets_a_warning(leader: Any, path:
     text = (
         'path "kv/{{identity.id}}/*" { capabilities = ["read"] }\n'
         'path "kv/{{identity.entity.id}}" { capabilities = ["read"] }\n'
-        'path "kv/{{entity.name}}" { capabilities = ["deny"] }'
+        'path "kv/{{entity.name}}" { capabilities = ["list"] }'
     )
     status, answer = await leader.call("PUT", path, {"policy": text})
     assert (status, [warning.partition("; see")[0] for warning in answer["warnings"]]) == (
@@ -212,6 +213,21 @@ async def test_a_rule_with_an_unknown_template_gets_a_warning(leader: Any, path:
         ],
     )
     assert (await leader.done("GET", "sys/policies/acl/own"))["data"]["policy"] == text
+
+
+@pytest.mark.parametrize(
+    "rule", ['capabilities = ["deny"]', 'policy = "deny"', 'capabilities = ["update"]\ndenied_parameters = { a = [] }']
+)
+async def test_a_denial_with_an_unknown_template_is_refused_but_a_stored_one_loads(leader: Any, rule: str) -> None:
+    text = 'path "sys/mounts" { capabilities = ["read"] }\npath "kv/{{entity.name}}" { ' + rule + " }"
+    status, answer = await leader.call("PUT", "sys/policies/acl/own", {"policy": text})
+    assert (status, "it would deny nothing" in answer["errors"][0]) == (400, True)
+    assert (await leader.call("GET", "sys/policies/acl/own"))[0] == 404
+
+    stored = json.dumps({"Version": 2, "Raw": text}).encode()
+    await leader.core._unsealed_state.barrier.transaction({}, {"sys/policy/own": stored})
+    token = (await leader.done("POST", "auth/token/create", {"policies": ["own"]}))["auth"]["client_token"]
+    assert (await leader.call("GET", "sys/mounts", None, token))[0] == 200
 
 
 async def test_token_create_does_not_split_a_policy_string(leader: Any) -> None:
@@ -236,5 +252,5 @@ async def test_an_update_is_not_starved_by_other_writers(node: Any, monkeypatch:
 
 @pytest.mark.parametrize(("accessor", "warns"), [("userpass", True), ("auth_userpass_1a2b3c4d", False)])
 async def test_a_mount_path_in_place_of_an_accessor_gets_a_warning(leader: Any, accessor: str, warns: bool) -> None:
-    text = 'path "kv/{{identity.entity.aliases.' + accessor + '.name}}" { capabilities = ["deny"] }'
+    text = 'path "kv/{{identity.entity.aliases.' + accessor + '.name}}" { capabilities = ["read"] }'
     assert (await leader.call("PUT", "sys/policies/acl/own", {"policy": text}))[0] == (200 if warns else 204)
