@@ -186,9 +186,9 @@ argument_specs:
       holdfast_node_tls_cert_src:
         type: path
         description: A file on the controller with the API listener's certificate. Without a
-          certificate, the listener does not use TLS, and an C(https) address gets a warning
-          unless O(holdfast_node_listener_settings) has C(tls_disable). The certificate must
-          be currently valid and must match the key and the CA.
+          certificate, the listener does not use TLS, and an C(https) address is refused unless
+          O(holdfast_node_listener_settings) has C(tls_disable). The certificate must be currently
+          valid and must match the key and the CA.
       holdfast_node_tls_key_src:
         type: path
         description: A file on the controller with the certificate's private key.

@@ -29,6 +29,7 @@ def test_the_role_inspects_a_host_with_spaces_in_paths(tmp_path: pathlib.Path) -
     variables = {
         "ansible_python_interpreter": str(place / "python"),
         "holdfast_node_state": "planned",
+        "holdfast_node_api_addr": "http://127.0.0.1:8200",
         "holdfast_node_python": str(place / "python"),
         "holdfast_node_become": False,
         "holdfast_node_prefix": str(place / "opt"),

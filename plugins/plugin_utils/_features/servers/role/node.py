@@ -18,7 +18,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from .....module_utils._base import overrides
 from .....module_utils._base.address import url
-from .....module_utils._base.errors import RaftError
+from .....module_utils._base.errors import NothingChanged, RaftError
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from .....module_utils._host.installation.release import Release
 from .....module_utils._host.pki.chain import Period
@@ -42,7 +42,7 @@ from ..playbooks import BUILD
 from .node_options import validate
 from .node_package import HostPackage
 from .node_secrets import certificate_period, check_certificate, read_pem, seal_with_keys
-from .validation import scheme_warning
+from .validation import scheme_error
 
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.
@@ -182,7 +182,7 @@ class NodeTask:
         controller_inputs["port_variable"] = port_variable(self.task_vars)
         controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
         controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
-        self._warn_of_scheme(options, controller_inputs["tls"])
+        self._check_scheme(options, controller_inputs["tls"])
         arguments.update(
             service_environment=options["service_environment"],
             seal=seal_with_keys(self.loader, options, dry_run),
@@ -250,12 +250,12 @@ class NodeTask:
         if warning := clocks.check({options["tls_cert_src"] or "certificate": period}, offsets, is_overridden):
             self.warn(warning)
 
-    def _warn_of_scheme(self, options: Values, has_certificate: bool) -> None:
-        """Warn in a user's play if the address and the certificate disagree. The playbooks supply both."""
+    def _check_scheme(self, options: Values, has_certificate: bool) -> None:
+        """Refuse an address and a certificate that disagree in a user's play. The playbooks supply both."""
         if options["state"] == "renewed" or not forecast.is_users_play(self.task_vars):
             return
-        if warning := scheme_warning(options["api_addr"], has_certificate, options["listener_settings"] or {}):
-            self.warn(warning)
+        if error := scheme_error(options["api_addr"], has_certificate, options["listener_settings"] or {}):
+            raise NothingChanged(error)
 
     def _type_check(self, options: Values) -> Values:
         """Return the inputs with which the module checks a new version's types. The playbooks have a task for that."""

@@ -92,22 +92,22 @@ def hcl_errors(text: str | None, settings: t.Collection[str]) -> list[str]:
     return errors
 
 
-def scheme_warning(api_addr: str | None, has_certificate: bool, listener: t.Mapping[str, t.Any]) -> str:
-    """Return a warning if the listener would not speak the protocol of the API address, or an empty string."""
+def scheme_error(api_addr: str | None, has_certificate: bool, listener: t.Mapping[str, t.Any]) -> str:
+    """Return an error if the listener would not speak the protocol of the API address, or an empty string."""
     if not api_addr or hcl.means_true(listener.get("tls_disable")):
         return ""
     address = canonical_url(api_addr)
     has_tls = has_certificate or bool(listener.get("tls_cert_file"))
     if address.lower().startswith("https:") and not has_tls:
         return (
-            f"the server at {address} has no certificate, so it listens without TLS, and https requests to it fail. "
+            f"the server at {address} has no certificate, so it would listen without TLS, and fail https requests. "
             "Set holdfast_node_tls_cert_src, holdfast_node_tls_key_src and holdfast_node_tls_ca_src, for example to "
             "HOST.pem, HOST.key and ca.pem in holdfast_pki_dir. To go without TLS, use an http address, or set "
             "tls_disable in holdfast_node_listener_settings"
         )
     if address.lower().startswith("http:") and has_tls:
         return (
-            f"the server at {address} has a certificate, so it listens with TLS, and http requests to it fail. Use "
+            f"the server at {address} has a certificate, so it would listen with TLS, and fail http requests. Use "
             "https in holdfast_node_api_addr"
         )
     return ""

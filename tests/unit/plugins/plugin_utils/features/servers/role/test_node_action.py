@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import pathlib
 import time
@@ -36,6 +37,9 @@ NEEDS_ARCHIVE = {"archive_for": "cp311"}
 def packages(monkeypatch):
     provider = mock.Mock(described=lambda: HOLDFAST, built=lambda target: HOLDFAST)
     monkeypatch.setattr(node_package, "Packages", lambda *arguments: provider)
+
+
+PLAIN = {"listener_settings": {"tls_disable": True}}
 
 
 def new_task(response=(), check_mode=False, **variables):
@@ -225,7 +229,7 @@ def test_only_check_mode_predicts_a_start(monkeypatch, has_data, empty):
     predictions = []
     monkeypatch.setattr(node.forecast, "record", predictions.append)
     for check_mode in (False, True):
-        run(new_task({"done": ["start"], "has_data": has_data}, check_mode), api_addr="https://n1:8200")
+        run(new_task({"done": ["start"], "has_data": has_data}, check_mode), api_addr="https://n1:8200", **PLAIN)
     assert predictions == [{"started": ["https://n1:8200"], "empty": empty}]
 
 
@@ -234,7 +238,7 @@ def test_a_new_version_gets_the_mounts_and_the_archive_for_its_check(check_mode)
     task = new_task(check_mode=check_mode)
     task.host.execute.side_effect = [{"needs_mounts": True}, NEEDS_ARCHIVE, {}]
     task.host.ask_cluster.return_value = {"mounts": [{"name": "ldap"}], "notes": []}
-    run(task, state="restarted", api_addr="https://127.0.0.1:8200")
+    run(task, state="restarted", api_addr="https://127.0.0.1:8200", **PLAIN)
     assert calls(task) == "execute ask_cluster execute upload upload execute"
     assert task.host.execute.call_args.args[0]["_given"]["mounts"] == [{"name": "ldap"}]
 
@@ -245,7 +249,7 @@ def test_a_new_release_is_checked_for_differences(override, monkeypatch):
     task = new_task(holdfast_override=override)
     task.host.execute.side_effect = [{"needs_mounts": True}, {}]
     task.host.ask_cluster.return_value = {"mounts": [], "notes": []}
-    run(task, state="restarted", api_addr="https://127.0.0.1:8200")
+    run(task, state="restarted", api_addr="https://127.0.0.1:8200", **PLAIN)
     requests = dict(call.args for call in task.host.ask_cluster.call_args_list)
     assert requests["version_check"]["version"] == "2.0.1"
     assert ("overridden" in requests["version_check"]) == (override == "version_differences")
@@ -278,11 +282,11 @@ def test_a_refusal_keeps_the_warnings_of_its_check(monkeypatch):
         ("http://n1:8200", {"tls_cert_src": "/not/issued/yet.pem"}, "has a certificate"),
     ],
 )
-def test_an_address_with_another_protocol_than_the_listener_gets_a_warning(address, arguments, expected):
+def test_an_address_with_another_protocol_than_the_listener_is_refused(address, arguments, expected):
     task = new_task(check_mode=True)
-    run(task, api_addr=address, **arguments)
-    assert task.warn.called == bool(expected)
-    assert expected in str(task.warn.call_args)
+    with pytest.raises(RaftError, match=expected) if expected else contextlib.nullcontext():
+        run(task, api_addr=address, **arguments)
+    assert task.host.execute.called != bool(expected)
 
 
 @pytest.mark.parametrize(
