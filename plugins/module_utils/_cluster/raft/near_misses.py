@@ -17,20 +17,20 @@ SEPARATORS = re.compile(r"""\\[nrt]|[\s,;|'"()\[\]{}\ufeff\u200b]""")
 
 
 def describe_near_misses(view: ClusterView, names: t.Sequence[str]) -> list[str]:
-    """Return a warning for each name of a removal that means a member which stays."""
+    """Return an error for each name of a removal that means a member which stays."""
     staying = [server for server in view.servers if server.node_id not in names]
-    warnings = []
+    errors = []
     for name in dict.fromkeys(names):
         if view.get(name):
             continue
         words = [word for word in (name, *SEPARATORS.split(name)) if word]
         meant_ids = [server.node_id for server in staying if any(_means(word.lower(), server) for word in words)]
         if meant_ids:
-            warnings.append(
-                f"{name!r} is no member, so nothing was removed for it. It seems to mean {', '.join(meant_ids)}. To "
-                "remove a member, give its exact node ID as one item of node_ids"
+            errors.append(
+                f"{name!r} is no member. It seems to mean {', '.join(meant_ids)}. Give each member's exact node ID "
+                "as one item of node_ids, and leave out servers that are gone"
             )
-    return warnings
+    return errors
 
 
 def _means(word: str, server: Server) -> bool:

@@ -412,11 +412,10 @@ def test_a_new_member_with_an_old_mark_is_promoted(lab: Lab, cluster: FakeCluste
     assert run(lab.params(cluster, node_ids=["n5"]))["members"]["n5"] == "voter"
 
 
-@pytest.mark.parametrize("check", [True, False])
-def test_members_on_several_lines_stay_with_a_warning(lab, cluster, warnings, check):
-    assert not run(lab.params(cluster, node_ids="n2\nn3\n", state="absent"), check)["changed"]
+def test_members_on_several_lines_are_refused(lab, cluster):
+    with pytest.raises(ModuleFailed, match=r"It seems to mean n2, n3\."):
+        run(lab.params(cluster, node_ids=["n4", "n2\nn3\n"], state="absent"))
     assert cluster.calls == []
-    assert "It seems to mean n2, n3." in warnings[0]
 
 
 def test_an_even_number_of_voters_gets_a_warning(lab, cluster, warnings):

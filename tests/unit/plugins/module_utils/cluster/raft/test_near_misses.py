@@ -37,12 +37,12 @@ VIEW = ClusterView(
     ],
 )
 def test_a_name_that_means_a_member(name, meant):
-    (warning,) = describe_near_misses(VIEW, [name])
-    assert f"It seems to mean {meant}." in warning
+    (error,) = describe_near_misses(VIEW, [name])
+    assert f"It seems to mean {meant}." in error
 
 
 @pytest.mark.parametrize(
     "names", [["n1"], ["n9"], ["n10"], ["n"], ["n1-old"], ["10"], ["10.0.0.1:8301"], ["bao2.example.org"], ["n2", "N2"]]
 )
-def test_other_names_get_no_warning(names):
+def test_other_names_are_accepted(names):
     assert describe_near_misses(VIEW, names) == []
