@@ -191,13 +191,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
             progress.record("rotated the root key")
         leader.put(ROTATE, {})
     except RaftError as exc:
-        if rotates_root_key:
-            raise RaftError(
-                f"the new shares in {location.place} are valid, but the root key or the data key was not rotated: "
-                f"{exc}. Until a rekey has rotated both, an old seal key and an old snapshot can still decrypt new "
-                "data. Run this again"
-            ) from exc
-        module.warn(f"the new shares are valid, but the data key was not rotated: {exc}. Run: operator rotate")
+        keys = "the root key or the data key" if rotates_root_key else "the data key"
+        raise RaftError(
+            f"the new shares in {location.place} are valid, but {keys} was not rotated: {exc}. Until a rekey has "
+            "finished, an old key and an old snapshot can still decrypt new data. Remove the cause, and run this again"
+        ) from exc
     return {"changed": True, "former_shares_file": former_file, "share_files": files, "absent_members": absent}
 
 

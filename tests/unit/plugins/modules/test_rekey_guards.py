@@ -9,7 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
 from ansible_collections.holdfast.raft.plugins.modules import raft_rekey
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeNode
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import failing
@@ -164,3 +164,14 @@ def test_the_new_keys_are_masked(rekeying, monkeypatch):
     monkeypatch.setattr(module_base, "register_secrets", masked.update)
     rekeying.run("")
     assert masked >= set(rekeying.new_keys)
+
+
+def test_a_data_key_that_was_not_rotated_fails_the_task(rekeying):
+    def respond(update, path, body, raw):
+        return (400, ["no rotation"]) if path == "sys/rotate" else rekeying.respond(update, path, body, raw)
+
+    rekeying.leader.routed = respond
+    options = {"shares_file": str(rekeying.key_file), "backup_dir": str(rekeying.directory)}
+    with pytest.raises(ModuleFailed, match=r"are valid, but the data key was not rotated: .*no rotation"):
+        run_module(raft_rekey.main, rekeying.lab.params(rekeying.cluster, **options))
+    assert json.loads(rekeying.key_file.read_text())["keys_base64"] == rekeying.new_keys
