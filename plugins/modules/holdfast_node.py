@@ -186,7 +186,7 @@ options:
     default: true
   tls_cert_src:
     description: A file on the controller with the API listener's certificate. Without a certificate, the listener does
-      not use TLS, and an C(https) address gets a warning unless O(listener_settings) has C(tls_disable). The
+      not use TLS, and an C(https) address is refused unless O(listener_settings) has C(tls_disable). The
       certificate must be currently valid and must match the key and the CA.
     type: path
   tls_key_src:
@@ -651,7 +651,7 @@ from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
 from ..module_utils._features.recover_quorum.directory import DataDirectory
 from ..module_utils._features.recover_quorum.log import Unreadable
-from ..module_utils._features.upgrade.managed import check_types
+from ..module_utils._features.upgrade.managed import check_new_version
 from ..module_utils._host.configuration import rejection
 from ..module_utils._host.installation.install_holdfast import NoPython
 from ..module_utils._host.installation.system import check_system
@@ -703,7 +703,7 @@ def run(module: AnsibleModule) -> Inspection:
             waits = state != "planned" and not restarts and instance.service.running() is not None
             identity.check(instance, read_identity, waits)
         if "mounts" in controller_inputs:
-            check_types(node, controller_inputs["mounts"])
+            check_new_version(node, controller_inputs["mounts"])
         elif controller_inputs.get("asks_for_mounts") and node.starts_another_version(restarts):
             return {"changed": False, "needs_mounts": True}
         inspection = node.present(

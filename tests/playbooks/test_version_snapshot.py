@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 
 import pytest
@@ -49,6 +50,19 @@ def test_a_sealed_cluster_is_saved_once_it_is_unsealed(built_cluster, new_versio
     built_cluster.play("seal")
     output, snapshots = play(built_cluster, "build", new_version)
     assert (f"version: {CHANGE}" in output, len(snapshots)) == (True, 1)
+
+
+def test_a_setting_that_the_new_version_rejects_stops_the_run_before_any_restart(built_cluster, tmp_path):
+    stricter = faulty_archive(tmp_path, '"lockout_duration": v.duration', '"lockout_duration": v.boolean')
+    upgrade = ("build", f"-eholdfast_node_archive={stricter}")
+    lockout = "{{ {'user_lockout': {'all': {'lockout_duration': '1h'} } } if inventory_hostname == 'n3' else {} }}"
+    settings = "-e" + json.dumps({"holdfast_node_settings": lockout})
+    built_cluster.play("build", settings)
+    for flags in (["--check"], []):
+        output = built_cluster.play(*upgrade, settings, *flags, fails=True).output
+        assert re.search(r"\[n3\].*the new version rejects .*lockout_duration", output)
+        assert "Restart the node" not in output
+    built_cluster.play(*upgrade, "--check")
 
 
 def test_a_stopped_cluster_is_repaired_with_a_warning(built_cluster, new_version):

@@ -269,7 +269,7 @@ TRANSIT = Block(
         "key_id_prefix": ("", "A prefix for the stored key version"),
         "disable_renewal": ("false", "If `true`, the server does not renew the token"),
         "tls_ca_cert": ("the system's CAs", "A PEM file with the CA for `address`"),
-        "tls_ca_path": ("", "A directory of PEM CAs to trust in addition to the system's. Ignored with `tls_ca_cert`"),
+        "tls_ca_path": ("", "A directory of PEM CAs to trust instead of the system's. Ignored with `tls_ca_cert`"),
         "tls_client_cert": ("", "A file with a client certificate"),
         "tls_client_key": ("", "A file with the client certificate's key"),
         "tls_server_name": ("the host in `address`", "The name to expect in the remote certificate"),

@@ -12,7 +12,7 @@ from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, labelled
 from holdfast.hcl.errors import ConfigError
-from holdfast.hcl.read import Reader, leniently, scalars
+from holdfast.hcl.read import Reader, scalars
 from holdfast.logical.ttl import TtlLimits
 from holdfast.seals.registry import AUTO, SHAMIR, check_shared
 from holdfast.seals.types import AutoSeal
@@ -64,9 +64,6 @@ def build(raw: Block, environ: Mapping[str, str]) -> Config:
         if old in raw and new not in raw:
             raw[new] = raw.pop(old)
             raw.places[new] = raw.where(old)
-    for key in (audit.BY_API, audit.PREFIXING, "ui"):  # Earlier versions start with any value here.
-        if key in raw and not leniently(raw, key, v.boolean, warnings):
-            del raw[key]
     top = scalars(raw, TOP, environment.overrides(environ, environment.TOP_LEVEL))
     unsupported.check(raw, {*TOP, *_BLOCKS}, unsupported.TOP, "", warnings)
     storage = _storage(raw, "storage", top, environ, warnings)

@@ -1,8 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Parsing of the `telemetry` blocks at the top level and in listeners.
-
-An invalid value causes only a warning. Versions without metrics start with it, so later versions must start too.
-"""
+"""Parsing of the `telemetry` blocks at the top level and in listeners."""
 
 from __future__ import annotations
 
@@ -14,7 +11,6 @@ from holdfast.config import unsupported
 from holdfast.config.unsupported import UnsupportedSetting
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks
-from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.read import Reader, scalars
 from holdfast.telemetry.metrics import Telemetry
 
@@ -37,7 +33,6 @@ KEYS: dict[str, Reader] = {
 }
 LISTENER_KEYS: dict[str, Reader] = {"unauthenticated_metrics_access": v.boolean, "disallow_metrics": v.boolean}
 _ALIASES = {"UnauthenticatedMetricsAccess": "unauthenticated_metrics_access", "DisallowMetrics": "disallow_metrics"}
-_FAIL_SAFE = {"disallow_metrics": True}  # An invalid value of this security setting counts as true.
 
 _SINKS = (
     "statsite_address statsd_address dogstatsd_addr dogstatsd_tags stackdriver_project_id stackdriver_location "
@@ -62,18 +57,13 @@ _UNSUPPORTED: Mapping[str, UnsupportedSetting] = {
 
 def parse(top: Block, warnings: list[str]) -> Telemetry:
     """Parse the top-level telemetry blocks. If a key is repeated, the last value counts."""
-    try:
-        blocks = as_blocks(top, "telemetry")
-    except ConfigError as error:
-        warnings.append(f"{error}; it is ignored")
-        return Telemetry()
-    return Telemetry(**_read(blocks, KEYS, _UNSUPPORTED, warnings))
+    return Telemetry(**_read(as_blocks(top, "telemetry"), KEYS, _UNSUPPORTED, warnings))
 
 
 def listener_settings(listener: Block, warnings: list[str]) -> dict[str, Any]:
     """Return the metrics settings from a listener's `telemetry` blocks, as fields for `Listener`.
 
-    Raise ConfigError for an unsupported security setting.
+    Raise ConfigError for an invalid value or an unsupported security setting.
     """
     blocks = as_blocks(listener, "telemetry")
     for block in blocks:
@@ -89,11 +79,5 @@ def _read(
     for block in blocks:
         block.fold(readers)
         unsupported.check(block, readers, others, "telemetry", warnings)
-        for key, reader in readers.items():
-            try:
-                found |= scalars(block, {key: reader})
-            except ConfigError as error:
-                warnings.append(f"{error}; it is {'treated as true' if key in _FAIL_SAFE else 'ignored'}")
-                if key in _FAIL_SAFE:
-                    found[key] = _FAIL_SAFE[key]
+        found |= scalars(block, readers)
     return found

@@ -38,20 +38,6 @@ def scalars(
     return found
 
 
-def leniently(
-    block: Block, key: str, reader: Reader, warnings: list[str], variable: tuple[str, str] | None = None
-) -> dict[str, Any]:
-    """Read and validate one setting of `block`.
-
-    If its value is invalid, add a warning and return {} instead of raising.
-    """
-    try:
-        return scalars(block, {key: reader}, {key: variable} if variable else None)
-    except ConfigError as error:
-        warnings.append(f"{error}; the default counts")
-        return {}
-
-
 def unknown(block: Block, known: Iterable[str], name: str, warnings: list[str]) -> None:
     """Add a warning for each key of the block that is not in `known`."""
     for key in block:

@@ -81,15 +81,15 @@ class TlsMaterialError(ValueError):
 class TlsMaterial:
     """The TLS settings of a client: PEM strings and the server name to verify.
 
-    All are optional, but `cert` and `key` go together. `ca` replaces the system's CAs, and `more_cas` adds to them.
-    `prefix` is put before the names of these settings in error messages.
+    All are optional, but `cert` and `key` go together. `ca` replaces the system's CAs, and so does `directory_cas`,
+    which has no size limit. `prefix` is put before the names of these settings in error messages.
     """
 
     ca: str = ""
     cert: str = ""
     key: str = field(default="", repr=False)
     servername: str = ""
-    more_cas: str = ""
+    directory_cas: str = ""
     prefix: str = field(default="leader_", compare=False)
 
     def context(self) -> ssl.SSLContext:
@@ -124,12 +124,9 @@ class TlsMaterial:
         if self.cert and not _plain_key(self.key):
             raise TlsMaterialError(self.prefix + (_NO_KEY if "BEGIN CERTIFICATE" in self.cert else _NO_CERTIFICATE))
         with tempfile.TemporaryDirectory(prefix="holdfast-") as folder:  # mode 0700, and deleted at once
+            trusted = self.ca if self.ca.strip() else self.directory_cas
             try:
-                context = ssl.create_default_context(
-                    cafile=_file(folder, "ca.pem", self.ca) if self.ca.strip() else None
-                )
-                if self.more_cas:
-                    context.load_verify_locations(_file(folder, "more.pem", self.more_cas))
+                context = ssl.create_default_context(cafile=_file(folder, "ca.pem", trusted) if trusted else None)
             except ssl.SSLError:
                 raise TlsMaterialError(f"{self.prefix}ca_cert is not a PEM certificate") from None
             context.minimum_version = ssl.TLSVersion.TLSv1_2

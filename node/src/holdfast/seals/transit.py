@@ -31,7 +31,7 @@ from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block
 from holdfast.hcl.errors import ConfigError
-from holdfast.hcl.read import leniently, scalars, unknown
+from holdfast.hcl.read import scalars, unknown
 from holdfast.remote.client import DEADLINE, RemoteClient, RemoteError, TlsMaterial, TlsMaterialError
 from holdfast.seals.retry import Transient, retried
 from holdfast.seals.secret_source import NoCredentials, SecretSource
@@ -279,7 +279,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Tran
             found[key] = text
     for name, key in _WRAPPER_VARIABLES.items():
         if found.get(key, "") == "" and environ.get(name):
-            found |= leniently(block, key, SETTINGS[key], warnings, (name, environ[name]))
+            found |= scalars(block, {key: SETTINGS[key]}, {key: (name, environ[name])})
     unknown(block, (*SETTINGS, "tls_skip_verify"), f'seal "{KIND}"', warnings)
     for key in ("address", "mount_path", "key_name"):
         if not found.get(key):
@@ -295,7 +295,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Tran
     except ValueError as error:
         raise ConfigError(f"{block.where('token')}: token: {error}") from None
     ca, cert, key = (_pem(block, name, found.get(name, "")) for name in _PEM)
-    more_cas = "" if ca else _cas_below(block, found.get("tls_ca_path", ""), warnings)
+    directory_cas = "" if ca else _cas_below(block, found.get("tls_ca_path", ""))
     return TransitSettings(
         address=found["address"],
         token=token,
@@ -304,7 +304,7 @@ def parse(block: Block, environ: Mapping[str, str], warnings: list[str]) -> Tran
         namespace=found.get("namespace", "").strip("/"),
         key_id_prefix=found.get("key_id_prefix", ""),
         renews=bool(token.text) and not found.get("disable_renewal", False),
-        tls=TlsMaterial(ca, cert, key, found.get("tls_server_name", ""), more_cas, prefix="tls_"),
+        tls=TlsMaterial(ca, cert, key, found.get("tls_server_name", ""), directory_cas, prefix="tls_"),
         tls_files=tuple(Path(found[name].removeprefix("file://")) for name in _PEM if found.get(name)),
     )
 
@@ -327,11 +327,8 @@ def _check_address(block: Block, address: str, environ: Mapping[str, str], warni
         warnings.append(f'{block.where("address")}: seal "{KIND}" connects directly, and does not use {name}')
 
 
-def _cas_below(block: Block, directory: str, warnings: list[str]) -> str:
-    """Return the PEM certificates in a directory tree.
-
-    Problems cause only warnings, because earlier versions accepted any value.
-    """
+def _cas_below(block: Block, directory: str) -> str:
+    """Return the PEM certificates in a directory tree. Raise ConfigError if it has none."""
     if not directory:
         return ""
     found = []
@@ -342,7 +339,10 @@ def _cas_below(block: Block, directory: str, warnings: list[str]) -> str:
                 certificates = x509.load_pem_x509_certificates(path.read_bytes()) if path.is_file() else []
                 found += [one.public_bytes(Encoding.PEM).decode() for one in certificates]
     if not found:
-        warnings.append(f"{block.where('tls_ca_path')}: tls_ca_path: {directory} has no readable PEM certificate")
+        raise ConfigError(
+            f"{block.where('tls_ca_path')}: tls_ca_path: {directory} has no readable PEM certificate: put the other "
+            "cluster's CA there, or remove tls_ca_path and BAO_CAPATH to trust the system's CAs"
+        )
     return "".join(dict.fromkeys(found))
 
 

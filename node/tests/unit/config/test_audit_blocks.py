@@ -76,10 +76,10 @@ def test_opt_in_settings_are_honoured_and_misspelled_options_warn(tmp_path: Path
     assert "unknown or unsupported key hmac_accesor" in warning
 
 
-def test_a_non_boolean_opt_in_stays_off_with_a_warning(tmp_path: Path) -> None:
-    config = load(tmp_path, 'allow_audit_log_prefixing = "on"\nunsafe_allow_api_audit_creation = 2')
-    assert (config.audit.by_api, config.audit.prefixing) == (False, False)
-    assert sum("the default counts" in warning for warning in config.warnings) == 2
+@pytest.mark.parametrize("key", ["allow_audit_log_prefixing", "unsafe_allow_api_audit_creation", "ui"])
+def test_a_non_boolean_opt_in_is_refused(tmp_path: Path, key: str) -> None:
+    with pytest.raises(ConfigError, match=f"{key}: true or false"):
+        load(tmp_path, f'{key} = "on"')
 
 
 @pytest.mark.parametrize(

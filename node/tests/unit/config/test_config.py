@@ -193,13 +193,10 @@ def test_unknown_keys_are_named(tmp_path: Path) -> None:
     ]
 
 
-@pytest.mark.parametrize(
-    ("text", "ui", "warnings"),
-    [("", False, 0), ("ui = true", True, 0), ('ui = "true"', True, 0), ('ui = "maybe"', False, 1), ("ui {}", False, 1)],
-)
-def test_no_value_of_ui_prevents_the_start(tmp_path: Path, text: str, ui: bool, warnings: int) -> None:
+@pytest.mark.parametrize(("text", "ui"), [("", False), ("ui = true", True), ('ui = "true"', True)])
+def test_the_ui_is_off_by_default(tmp_path: Path, text: str, ui: bool) -> None:
     config = load(tmp_path, minimal('path = "/data"', "tls_disable = true", text))
-    assert (config.ui, len(config.warnings)) == (ui, warnings)
+    assert (config.ui, config.warnings) == (ui, ())
 
 
 def test_pem_files_and_heredocs(tmp_path: Path) -> None:

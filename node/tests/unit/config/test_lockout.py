@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from holdfast.auth.lockout import LockoutRule
+from holdfast.hcl.errors import ConfigError
 
 from .conftest import load, minimal
 
@@ -29,10 +30,10 @@ from .conftest import load, minimal
             "",
         ),
         (
-            'user_lockout "all" {\nlockout_threshold = -1\nlockout_counter_reset = 7\n}',
+            'user_lockout "all" {\nlockout_counter_reset = 7\n}',
             LockoutRule(5, 900, 7),
             LockoutRule(5, 900, 7),
-            "the default counts",
+            "",
         ),
         ('user_lockout "ldap" {\nlockout_threshold = 1\n}', LockoutRule(), LockoutRule(), '"ldap" has no effect'),
         (
@@ -41,7 +42,6 @@ from .conftest import load, minimal
             LockoutRule(),
             "unknown or unsupported key threshold",
         ),
-        ("user_lockout = 1", LockoutRule(), LockoutRule(), "must be a block"),
     ],
 )
 def test_user_lockout_blocks(
@@ -52,6 +52,20 @@ def test_user_lockout_blocks(
     assert [warning in text for text in config.warnings if "lockout" in text] == ([True] if warning else [])
 
 
-@pytest.mark.parametrize(("value", "disabled"), [("true", True), ("0", False), ("", None), ("maybe", None)])
+@pytest.mark.parametrize(("value", "disabled"), [("true", True), ("0", False), ("", None)])
 def test_the_environment_can_disable_lockout(tmp_path: Path, value: str, disabled: bool | None) -> None:
     assert load(tmp_path, minimal(), VAULT_DISABLE_USER_LOCKOUT=value).user_lockout.disabled is disabled
+
+
+@pytest.mark.parametrize(
+    ("blocks", "variable", "error"),
+    [
+        ('user_lockout "all" {\nlockout_duration = "1 day"\n}', "", "lockout_duration: a duration"),
+        ('user_lockout "userpass" {\nlockout_threshold = -1\n}', "", "lockout_threshold"),
+        ("user_lockout = 1", "", "must be a block"),
+        ("", "maybe", "environment variable VAULT_DISABLE_USER_LOCKOUT"),
+    ],
+)
+def test_an_invalid_value_is_refused(tmp_path: Path, blocks: str, variable: str, error: str) -> None:
+    with pytest.raises(ConfigError, match=error):
+        load(tmp_path, minimal(top=blocks), VAULT_DISABLE_USER_LOCKOUT=variable)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of `telemetry` blocks, whose settings are honoured or cause a warning but never prevent startup."""
+"""Tests of `telemetry` blocks."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from holdfast.hcl.errors import ConfigError
 from holdfast.telemetry.metrics import Telemetry
 
 from .test_protections import load
@@ -32,11 +33,6 @@ def test_supported_settings_are_honoured(tmp_path: Path) -> None:
         ("telemetry {\n disable_hostname = false\n }", "disable_hostname has no effect"),
         ('telemetry {\n prefix_filter = ["-vault.route"]\n }', "prefix_filter has no effect"),
         ("telemetry {\n other {}\n }", "unknown or unsupported key other in telemetry"),
-        ('telemetry {\n metrics_prefix = "1 a"\n }', "metrics_prefix: a name of letters"),
-        ("telemetry {\n metrics_prefix {}\n }", "metrics_prefix: a string is expected; it is ignored"),
-        ("telemetry {\n usage_gauge_period = [1]\n }", "usage_gauge_period: a duration"),
-        ('telemetry {\n prometheus_retention_time = "soon"\n }', "prometheus_retention_time: a duration"),
-        ("telemetry = true", "telemetry must be a block, not a value; it is ignored"),
     ],
 )
 def test_unsupported_settings_cause_a_warning(tmp_path: Path, top: str, warning: str) -> None:
@@ -47,8 +43,18 @@ def test_unsupported_settings_cause_a_warning(tmp_path: Path, top: str, warning:
     assert config.telemetry == Telemetry()
 
 
-def test_an_invalid_value_does_not_expose_metrics(tmp_path: Path) -> None:
-    config = load(tmp_path, 'telemetry {\n unauthenticated_metrics_access = "on"\n disallow_metrics = "on"\n }')
-    (listener,) = config.listeners
-    assert (listener.unauthenticated_metrics_access, listener.disallow_metrics) == (False, True)
-    assert [warning.rpartition("; ")[2] for warning in config.warnings] == ["it is ignored", "it is treated as true"]
+@pytest.mark.parametrize(
+    ("listener", "top", "error"),
+    [
+        ("", 'telemetry {\n metrics_prefix = "1 a"\n }', "metrics_prefix: a name of letters"),
+        ("", "telemetry {\n metrics_prefix {}\n }", "metrics_prefix: a string is expected"),
+        ("", "telemetry {\n usage_gauge_period = [1]\n }", "usage_gauge_period: a duration"),
+        ("", 'telemetry {\n prometheus_retention_time = "soon"\n }', "prometheus_retention_time: a duration"),
+        ("", "telemetry = true", "telemetry must be a block"),
+        ('telemetry {\n unauthenticated_metrics_access = "on"\n }', "", "unauthenticated_metrics_access: true or"),
+        ('telemetry {\n disallow_metrics = "on"\n }', "", "disallow_metrics: true or false"),
+    ],
+)
+def test_an_invalid_value_is_refused(tmp_path: Path, listener: str, top: str, error: str) -> None:
+    with pytest.raises(ConfigError, match=error):
+        load(tmp_path, listener, top)

@@ -275,10 +275,8 @@ async def test_a_directory_of_cas(other: Other, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("environ", "values", "text"),
     [
-        ({}, {"tls_ca_path": "/nowhere"}, "tls_ca_path: /nowhere has no readable PEM certificate"),
         ({}, {"address": "http://a", "tls_skip_verify": True}, "tls_skip_verify has no effect"),
         ({"HTTPS_PROXY": "http://user:secret@p"}, {}, "connects directly, and does not use HTTPS_PROXY"),
-        ({"TRANSIT_WRAPPER_DISABLE_RENEWAL": "perhaps"}, {}, "true or false is expected"),
     ],
 )
 def test_questionable_settings_cause_a_warning(environ: dict[str, str], values: dict[str, Any], text: str) -> None:
@@ -286,6 +284,34 @@ def test_questionable_settings_cause_a_warning(environ: dict[str, str], values: 
     given = {"address": "https://a", "mount_path": "transit", "key_name": "k", **values}
     parse(from_plain(given, "server.json"), environ, warnings)
     assert [text in warning and "secret" not in warning for warning in warnings] == [True]
+
+
+@pytest.mark.parametrize(
+    ("environ", "values", "text"),
+    [
+        ({}, {"tls_ca_path": "/nowhere"}, "tls_ca_path: /nowhere has no readable PEM certificate"),
+        ({"VAULT_CAPATH": "/nowhere"}, {}, "/nowhere has no readable PEM certificate"),
+        ({"TRANSIT_WRAPPER_DISABLE_RENEWAL": "perhaps"}, {}, "true or false is expected"),
+    ],
+)
+def test_an_unusable_value_is_refused(environ: dict[str, str], values: dict[str, Any], text: str) -> None:
+    with pytest.raises(ConfigError, match=text):
+        settings(environ, address="https://a", **values)
+
+
+async def test_a_directory_of_cas_replaces_those_of_the_system(
+    other: Other, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    system_ca = certificates.issue(tmp_path, "system", ca=True)
+    monkeypatch.setenv("SSL_CERT_FILE", str(system_ca.cert))
+    directory = tmp_path / "cas"
+    directory.mkdir()
+    certificates.issue(directory, "ca", ca=True)
+    context = certificates.serving(certificates.issue(tmp_path, "localhost", system_ca))
+    with ThreadedStub(other.respond, context) as secure:
+        seal = await settings(address=secure.address, disable_renewal=True, tls_ca_path=str(directory)).open()
+        with pytest.raises(SealUnavailable, match="certificate is not accepted"):
+            await seal.wrap(b"x")
 
 
 def test_wrapper_variables_do_not_override_the_configuration() -> None:

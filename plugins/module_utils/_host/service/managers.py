@@ -269,20 +269,22 @@ class Process:
             raise RaftError(self._redact(" ".join((error or output).split())))
         return t.cast("dict[str, t.Any]", json.loads(output))
 
-    def _common_arguments(self, start: Start) -> list[str]:
-        arguments = ["--run", self._paths.run]
+    @staticmethod
+    def _common_arguments(start: Start, paths: InstancePaths) -> list[str]:
+        arguments = ["--run", paths.run]
         if start.has_environment:
-            arguments += ["--environment", self._paths.environment]
+            arguments += ["--environment", paths.environment]
         if start.account:
             arguments += ["--user", start.account]
         return arguments
 
-    def check(self, start: Start) -> None:
+    def check(self, start: Start, paths: InstancePaths | None = None) -> None:
         """Validate the configuration with the version that will run, under the node's account.
 
-        Raises RaftError with its output.
+        `paths` leads to other files than the installed ones. Raises RaftError with the program's output.
         """
-        self._call(start.home, "check", *self._common_arguments(start), "--", *check(self._paths, start.home))
+        paths = paths or self._paths
+        self._call(start.home, "check", *self._common_arguments(start, paths), "--", *check(paths, start.home))
 
     @property
     def pid(self) -> int:
@@ -308,9 +310,8 @@ class Process:
 
     def start(self, start: Start) -> None:
         start_options = ["--log", self._paths.log_file, "--hash", start.digest, "--listen", start.listen, "--"]
-        self._call(
-            start.home, "start", *self._common_arguments(start), *start_options, *command(self._paths, start.home)
-        )
+        arguments = [*self._common_arguments(start, self._paths), *start_options, *command(self._paths, start.home)]
+        self._call(start.home, "start", *arguments)
 
     def restart(self, start: Start) -> None:
         self.stop()

@@ -109,12 +109,10 @@ def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight,
 
 
 def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> BuildPlan:
-    """Plan where and when the new version is asked for the types of the mounts and the seal."""
+    """Plan where and when the new version tries the settings and the types of the mounts and the seal."""
     if inputs.reboots or inputs.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
         return {}
     hosts = change.hosts
-    if inputs.registered(hosts[0]).inspection["server"] == HOLDFAST.name and len(change.new_builds) == 1:
-        hosts = hosts[:1]  # It has no plugins that could differ between hosts.
     if after_unseal:
         return {"checking_after_unseal": hosts, "mounts_optional": False}
     return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}

@@ -145,7 +145,7 @@ def test_the_report_names_the_file_or_warns(path, obstacle, arguments, line, cau
         *(({"playbook": name}, ALL, None) for name in ("build", "grow", "upgrade", "rolling_restart")),
         ({"preflight": {"has_leader": False}}, None, ALL),
         ({"preflight": {"has_leader": False}, "check_mode": True}, ALL, None),
-        ({"hosts": dict.fromkeys(ALL, host("0.3.0-aa", "0.4.0-bb", server="holdfast"))}, ["n1"], None),
+        ({"hosts": dict.fromkeys(ALL, host("0.3.0-aa", "0.4.0-bb", server="holdfast"))}, ALL, None),
         ({"hosts": dict.fromkeys(ALL, host(version=OLD))}, None, None),
         ({"holdfast_force": True}, None, None),
         ({"holdfast_override": "mount_types"}, None, None),
