@@ -35,40 +35,7 @@ action_groups:
     - snapshot_token
     - standby_reload
     - version_check
-# Released names are never removed. ansible-test demands a removal date for a deprecation, so each has the last possible
-# one.
 plugin_routing:
-  filter:
-    argv:
-      deprecation:
-        removal_date: '9999-12-31'
-        warning_text: >-
-          Write the command as a list.
-          This filter keeps working in every later version, and the removal date is only a placeholder.
-    conflicts:
-      deprecation:
-        removal_date: '9999-12-31'
-        warning_text: >-
-          Run the playbook holdfast.raft.build, which checks this itself.
-          This filter keeps working in every later version, and the removal date is only a placeholder.
-    ephemeral:
-      deprecation:
-        removal_date: '9999-12-31'
-        warning_text: >-
-          Run the playbooks of this collection, which check this themselves.
-          This filter keeps working in every later version, and the removal date is only a placeholder.
-    options:
-      deprecation:
-        removal_date: '9999-12-31'
-        warning_text: >-
-          Build the options from ansible_inventory_sources.
-          This filter keeps working in every later version, and the removal date is only a placeholder.
-    survey:
-      deprecation:
-        removal_date: '9999-12-31'
-        warning_text: >-
-          Use the filter holdfast.raft.members to list the servers.
-          This filter keeps working in every later version, and the removal date is only a placeholder.
   modules:
     acl_policy:
       action_plugin: holdfast.raft.api_action
@@ -96,13 +63,6 @@ plugin_routing:
       action_plugin: holdfast.raft.api_action
     raft_bootstrap:
       action_plugin: holdfast.raft.api_action
-    raft_certificate:
-      action_plugin: holdfast.raft.holdfast_pki
-      deprecation:
-        removal_date: '9999-12-31'
-        warning_text: >-
-          Use holdfast.raft.holdfast_pki.
-          This module keeps working in every later version, and the removal date is only a placeholder.
     raft_dump:
       action_plugin: holdfast.raft.api_action
     raft_gate:

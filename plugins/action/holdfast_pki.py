@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Action plugin of holdfast_pki and raft_certificate, whose keys may be encrypted with Ansible Vault."""
+"""Action plugin of holdfast_pki, whose keys may be encrypted with Ansible Vault."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
     @uses_proxy
     def run(self, tmp: str | None = None, task_vars: dict[str, t.Any] | None = None) -> dict[str, t.Any]:
         variables = task_vars or {}
-        is_role = self._task.action.endswith("holdfast_pki") and internals.is_in_role(self._task)
+        is_role = internals.is_in_role(self._task)
         # The collection's playbooks check their variables earlier.
         if is_role and is_users_play(variables) and (error := refusal(host_errors(variables))):
             return {"failed": True, "msg": error}

@@ -11,8 +11,6 @@ from ..modules.on_controller import SPEC
 from ..plugin_utils._actions import files
 from ..plugin_utils._actions.controller import Action, Values, use_controller
 from ..plugin_utils._actions.proxy.action import uses_proxy
-from ..plugin_utils._ansible import internals
-from ..plugin_utils._ansible.forked import fork_modules
 from ..plugin_utils._ansible.vault_files import serve_cipher
 
 MODULES = {"command": "ansible.builtin.command", "file": "ansible.builtin.file", "pki": "holdfast.raft.holdfast_pki"}
@@ -30,18 +28,10 @@ class ActionModule(Action):
         try:
             if name in files.OPERATIONS:
                 return {"changed": files.OPERATIONS[name](self._task.check_mode, **arguments)}
-            result = self._run_module(name, arguments, variables)
-            if name in ("file", "copy") and not self._task.check_mode:
+            with serve_cipher(self):
+                result = dict(self._execute_module(MODULES[name], dict(arguments), task_vars=variables))
+            if name == "file" and not self._task.check_mode:
                 files.sync_result(result)
         except (OSError, KeyStoreError) as exc:
             return {"failed": True, "msg": f"{exc}. Remove the cause, and run again"}
         return result
-
-    def _run_module(self, name: str, arguments: Values, variables: Values) -> Values:
-        if name in MODULES:
-            with serve_cipher(self):
-                return dict(self._execute_module(MODULES[name], dict(arguments), task_vars=variables))
-        self._display.warning("the option copy of on_controller is obsolete. Use the module ansible.builtin.copy")
-        copy = internals.other_action(self, "ansible.builtin.copy", arguments)
-        fork_modules(copy)
-        return dict(copy.run(task_vars=variables))

@@ -35,9 +35,6 @@ options:
   command:
     description: The arguments for M(ansible.builtin.command).
     type: dict
-  copy:
-    description: Obsolete, and used by no playbook. The arguments for M(ansible.builtin.copy).
-    type: dict
   file:
     description: The arguments for M(ansible.builtin.file).
     type: dict
@@ -79,7 +76,7 @@ RETURN = r"""
 
 from ansible.module_utils.basic import AnsibleModule
 
-OPERATIONS = ("command", "copy", "copy_key", "file", "pki", "seal_key", "write")
+OPERATIONS = ("command", "copy_key", "file", "pki", "seal_key", "write")
 SPEC = {name: {"type": "dict", "no_log": False} for name in OPERATIONS}
 
 

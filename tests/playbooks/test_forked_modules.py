@@ -30,9 +30,7 @@ TASKS = {
     "template": command(r"printf '\173\173 6 * 7 }}'"),
     "failure": command("echo no >&2; exit 3"),
     "check_mode": {**command("touch made"), "check_mode": True},
-    "copy": {
-        "holdfast.raft.on_controller": {"copy": {"content": "text", "dest": "{{ playbook_dir }}/file", "mode": "0600"}}
-    },
+    "file": {"holdfast.raft.on_controller": {"file": {"path": "directory", "state": "directory", "mode": "0700"}}},
     "warning": {
         "holdfast.raft.on_controller": {"file": {"path": "link", "src": "missing", "state": "link", "force": True}}
     },
@@ -87,7 +85,7 @@ def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
     assert forked == packed
     assert forked["environment"]["stdout"] == f"hello\n{tmp_path}"
     assert forked["template"]["stdout"] == "{{ 6 * 7 }}"
-    assert (forked["failure"]["rc"], forked["copy"]["mode"]) == (3, "0600")
+    assert (forked["failure"]["rc"], forked["file"]["mode"]) == (3, "0700")
     assert forked["warning"]["warnings"]
     assert "no leader found" in forked["no_server"]["msg"]
     assert not (tmp_path / "made").exists()
@@ -99,8 +97,8 @@ def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
 
 def test_the_controller_needs_no_home_directory_of_its_account(tmp_path: pathlib.Path) -> None:
     """Ansible puts a host's temporary files into that directory."""
-    run(tmp_path, {"tasks": [TASKS["copy"]]}, ANSIBLE_REMOTE_TMP="/dev/null/tmp")
-    assert (tmp_path / "file").read_text() == "text"
+    run(tmp_path, {"tasks": [TASKS["file"]]}, ANSIBLE_REMOTE_TMP="/dev/null/tmp")
+    assert (tmp_path / "directory").is_dir()
 
 
 def test_the_snapshot_job_is_installed_on_the_host_after_the_controller_made_its_token(tmp_path: pathlib.Path) -> None:

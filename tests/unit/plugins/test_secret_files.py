@@ -104,12 +104,10 @@ def test_a_missing_password_stops_a_ca_rotation_before_any_change(tmp_path: path
 @pytest.mark.slow
 def test_the_tasks_of_a_play_use_its_passwords(tmp_path: pathlib.Path) -> None:
     pki(tmp_path)
-    ca = {"ca_key": encrypt(tmp_path / "ca.key"), "ca_cert": "ca.pem"}
+    encrypt(tmp_path / "ca.key")
     seal_key = encrypt(tmp_path / "seal.key")
-    certificate = {"path": "web.pem", "privatekey_path": "web.key", "usage": "server", "common_name": "web", **ca}
     tasks = [
         {"holdfast.raft.holdfast_pki": {"path": str(tmp_path), "clients": ["ann"]}, "delegate_to": "localhost"},
-        {"holdfast.raft.raft_certificate": certificate},
         {"holdfast.raft.on_controller": {"seal_key": {"dest": seal_key}}},
         {"holdfast.raft.on_controller": {"copy_key": {"src": seal_key, "dest": f"{tmp_path}/previous.key"}}},
         {"holdfast.raft.on_controller": {"seal_key": {"dest": seal_key, "force": True}}},
@@ -119,7 +117,7 @@ def test_the_tasks_of_a_play_use_its_passwords(tmp_path: pathlib.Path) -> None:
     status, output = play(str(tmp_path / "play"), "--vault-id=prod@password", "-vvv", home=tmp_path)
     assert status == 0, output
     keys = {path.stem: decrypt(path).decode() for path in tmp_path.glob("*.key")}
-    assert set(keys) == {"ca", "client-ann", "web", "seal", "previous"}
+    assert set(keys) == {"ca", "client-ann", "seal", "previous"}
     assert (keys["previous"], len(keys["seal"])) == ("seal.key", 64)
     assert not [secret for secret in ("kettle", "PRIVATE KEY", keys["seal"]) if secret in output]
 

@@ -12,11 +12,13 @@ from ansible import context
 from ansible.errors import AnsibleFilterError
 from jinja2 import Undefined
 
-from ansible_collections.holdfast.raft.plugins.filter.cluster import absolute, flag, members, names, options, survey
+from ansible_collections.holdfast.raft.plugins.filter.cluster import absolute, flag, members, names
 from ansible_collections.holdfast.raft.plugins.module_utils._base.address import listener, url
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.command_line import options
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, preflight_host
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 
@@ -67,7 +69,7 @@ def test_certificate_names_are_derived_from_host_variables() -> None:
     ]
 
 
-def test_survey_collects_the_facts_of_each_host() -> None:
+def test_the_preflight_gets_the_facts_of_each_host() -> None:
     found = {"running": True, "has_data": True, "restart": True, "ca": "CA", "certificate": "CERTIFICATE"}
     hostvars: dict[str, dict[str, t.Any]] = {
         "a": {"_holdfast_node_seen": found},
@@ -76,7 +78,7 @@ def test_survey_collects_the_facts_of_each_host() -> None:
         },
         "c": {"_holdfast_node_seen": found},  # Left from an earlier play. This host is not in the run.
     }
-    seen = {entry["host"]: entry for entry in survey(hostvars, ["a", "b", "c"], ["a", "b"])}
+    seen = {host: preflight_host(Member.of(host, values), values, host != "c") for host, values in hostvars.items()}
     names = ("present", "running", "state", "restart", "ca", "certificate")
     assert [seen["a"][name] for name in names] == [True, True, True, True, "CA", "CERTIFICATE"]
     assert [seen["b"][name] for name in names] == [True, False, False, False, "", ""]

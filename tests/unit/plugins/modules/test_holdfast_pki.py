@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.pki.certificat
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
-from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_raft_certificate import at
+from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.pki.test_issuing import at
 
 SERVERS = [{"host": name, "names": ["IP:127.0.0.1", f"DNS:{name}"], "node_id": name} for name in ("n1", "n2")]
 FILES = {"ca.pem", "n1.pem", "n2.pem", "client-backup.pem"}

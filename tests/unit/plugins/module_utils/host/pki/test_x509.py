@@ -17,7 +17,7 @@ from cryptography.x509.oid import NameOID
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import x509 as pki_x509
-from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_certificate
+from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 START = datetime.datetime(2026, 1, 1, tzinfo=datetime.timezone.utc)
@@ -92,17 +92,8 @@ def test_an_outdated_cryptography_is_refused_before_any_write(
     tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(cryptography, "__version__", "3.3.2")
-    place = {
-        "path": str(tmp_path / "ca.pem"),
-        "privatekey_path": str(tmp_path / "ca.key"),
-        "usage": "ca",
-        "common_name": "ca",
-    }
-    for main, options in ((raft_certificate.main, place), (holdfast_pki.main, {"path": str(tmp_path / "pki")})):
-        with pytest.raises(
-            ModuleFailed, match=r"cryptography is too old \(3\.3\.2 in .*pip install 'cryptography>=3\.4'"
-        ):
-            run_module(main, options)
+    with pytest.raises(ModuleFailed, match=r"cryptography is too old \(3\.3\.2 in .*pip install 'cryptography>=3\.4'"):
+        run_module(holdfast_pki.main, {"path": str(tmp_path / "pki")})
     assert list(tmp_path.iterdir()) == []
     for enough in ("3.4.8", "38.0.4", "42.0.0.dev1"):
         monkeypatch.setattr(cryptography, "__version__", enough)

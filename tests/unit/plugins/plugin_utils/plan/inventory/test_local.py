@@ -9,8 +9,10 @@ import typing as t
 import pytest
 from ansible.errors import AnsibleFilterError
 
-from ansible_collections.holdfast.raft.plugins.filter.cluster import conflicts, members
+from ansible_collections.holdfast.raft.plugins.filter.cluster import members
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import (
+    HostsWithLocalDefaults,
     local_defaults,
     loopback_endpoint,
     without_role_defaults,
@@ -81,7 +83,8 @@ def test_an_address_depends_on_neither_the_other_hosts_nor_the_spelling_of_the_d
     alone = {"n3": {**LOCAL, "holdfast_local_dir": f"{tmp_path}/link/"}}
     assert members(three, list(three))[2] == members(alone, ["n3"])[0]
     assert members(alone, ["n3"])[0]["url"].startswith("https://127.")
-    assert conflicts(three, list(three)) == []
+    hostvars = HostsWithLocalDefaults(three)
+    assert conflicts([(Member.of(host, hostvars[host]), hostvars[host]) for host in three]) == []
 
 
 @pytest.mark.parametrize("value", [True, "/", ["/srv"]])

@@ -1,4 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests of the issuing and the validation of single certificates."""
+
 from __future__ import annotations
 
 import datetime
@@ -23,9 +25,8 @@ from cryptography.hazmat.primitives.serialization import (
 )
 from cryptography.x509.oid import NameOID
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate as pki_certificate
-from ansible_collections.holdfast.raft.plugins.modules import raft_certificate
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 
 def certificate_faults(certificate: str, key: str, ca: str = "") -> list[str]:
@@ -34,8 +35,18 @@ def certificate_faults(certificate: str, key: str, ca: str = "") -> list[str]:
     )
 
 
+def described(params: dict[str, t.Any]) -> tuple[pki_certificate.CertificatePaths, pki_certificate.CertificateSpec]:
+    paths = pki_certificate.CertificatePaths(
+        params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", "")
+    )
+    names = pki_certificate.normal_names(params.get("subject_alt_names", []))
+    days = params.get("valid_days", 365), params.get("renew_before_days", 30)
+    return paths, pki_certificate.CertificateSpec(params["usage"], params["common_name"], names, *days)
+
+
 def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
-    return run_module(raft_certificate.main, params, check)
+    reasons, before, after = pki_certificate.keep(*described(params), at(0), check)
+    return {"changed": bool(reasons), "reasons": reasons, "diff": {"before": before, "after": after}}
 
 
 @pytest.fixture
@@ -122,14 +133,7 @@ def at(days: float) -> datetime.datetime:
 
 def issued(params: dict[str, t.Any], when: datetime.datetime) -> None:
     """Issue the files as if the current time were `when`."""
-    names = pki_certificate.normal_names(params.get("subject_alt_names", []))
-    wanted = pki_certificate.CertificateSpec(
-        params["usage"], params["common_name"], names, params.get("valid_days", 365), 30
-    )
-    place = pki_certificate.CertificatePaths(
-        params["path"], params["privatekey_path"], params.get("ca_cert", ""), params.get("ca_key", "")
-    )
-    pki_certificate.issue(place, wanted, when)
+    pki_certificate.issue(*described(params), when)
 
 
 def test_a_certificate_that_is_not_yet_valid_is_reissued(server: dict[str, t.Any]) -> None:
@@ -152,7 +156,7 @@ def test_a_ca_that_is_not_valid_now_is_refused_not_replaced(
     issued(ca, at(days))
     before = pathlib.Path(ca["path"]).read_bytes()
     for wish in (ca, server):
-        with pytest.raises(ModuleFailed, match=rf"the CA .*ca\.pem {text}.*the controller's clock says"):
+        with pytest.raises(RaftError, match=rf"the CA .*ca\.pem {text}.*the controller's clock says"):
             run(wish)
     assert pathlib.Path(ca["path"]).read_bytes() == before
     assert not os.path.exists(server["path"])
@@ -167,7 +171,7 @@ def test_a_ca_without_its_key_is_refused_not_replaced(
     if fault != "is missing":
         run(server | {"usage": "ca", "path": server["path"], "privatekey_path": ca["privatekey_path"]})
     for wish in (ca, {**server, "path": server["path"] + "2"}):
-        with pytest.raises(ModuleFailed, match=rf"the key .*ca\.key of the CA .*ca\.pem {fault}"):
+        with pytest.raises(RaftError, match=rf"the key .*ca\.key of the CA .*ca\.pem {fault}"):
             run(wish)
     assert pathlib.Path(ca["path"]).read_bytes() == before
 
@@ -343,7 +347,7 @@ def test_a_kill_between_key_and_certificate_is_recovered(server: dict[str, t.Any
 
 def test_an_invalid_key_is_never_replaced(server: dict[str, t.Any]) -> None:
     pathlib.Path(server["privatekey_path"]).write_text("rubbish")
-    with pytest.raises(ModuleFailed, match="move it away"):
+    with pytest.raises(RaftError, match="move it away"):
         run(server)
     assert pathlib.Path(server["privatekey_path"]).read_text() == "rubbish"
 
@@ -353,7 +357,6 @@ def test_an_invalid_key_is_never_replaced(server: dict[str, t.Any]) -> None:
     [
         ({"subject_alt_names": ["host"]}, "write DNS:host or IP:address"),
         ({"subject_alt_names": ["IP:host"]}, "not an IP address"),
-        ({"ca_cert": None}, "needs both ca_cert and ca_key"),
         ({"ca_key": "/no/such"}, "the key /no/such of the CA .* is missing"),
         ({"ca_cert": "/no/such"}, "make it first"),
         ({"renew_before_days": 365}, "every run would make a new"),
@@ -361,5 +364,5 @@ def test_an_invalid_key_is_never_replaced(server: dict[str, t.Any]) -> None:
     ],
 )
 def test_bad_input_is_refused(server: dict[str, t.Any], extra: dict[str, t.Any], text: str) -> None:
-    with pytest.raises(ModuleFailed, match=text):
+    with pytest.raises(RaftError, match=text):
         run({**server, **extra})

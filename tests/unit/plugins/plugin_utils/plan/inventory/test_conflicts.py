@@ -7,13 +7,13 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.filter.cluster import conflicts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, conflicts
 
 Hosts = t.Dict[str, t.Dict[str, t.Any]]
 
 
 def found(hosts: Hosts) -> list[str]:
-    return conflicts(hosts, list(hosts))
+    return conflicts([(Member.of(host, values), values) for host, values in hosts.items()])
 
 
 def local(number: int, **extra: t.Any) -> dict[str, t.Any]:
