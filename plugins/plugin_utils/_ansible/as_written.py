@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import dataclasses
+import itertools
 import json
 import os
 import re
@@ -18,6 +19,8 @@ import typing as t
 
 from ansible import template
 from ansible.parsing import vault
+from ansible.plugins.loader import vars_loader
+from ansible.vars.plugins import get_plugin_vars
 
 from ...module_utils._base import ansible_yaml, secret_files
 from ...module_utils._base.errors import KeyStoreError
@@ -38,16 +41,24 @@ class Encrypted:
     ciphertext: str
 
 
+@dataclasses.dataclass(frozen=True)
 class Withheld:
-    """A value that has no form in which it may be copied, such as one from an encrypted file."""
+    """A value that has no form in which it may be copied, such as one from an encrypted file.
+
+    Within one process, equal values have the same `fingerprint`.
+    """
+
+    fingerprint: int = dataclasses.field(default=0, repr=False)
 
 
 def variables_of(hostvars: t.Any, loader: t.Any, host: str) -> dict[str, t.Any]:
     """Return a host's variables as plain data, in which a value can also be a Template, Encrypted or Withheld."""
     variables = hostvars.raw_get(host)  # This loads the host's files, so it comes first.
-    withheld = _names_in_encrypted_files(loader)
-    withheld |= _names_in_encrypted_inventories(loader, variables.get("ansible_inventory_sources") or ())
-    return {str(name): Withheld() if name in withheld else _as_written(value) for name, value in variables.items()}
+    sources = variables.get("ansible_inventory_sources") or ()
+    withheld = _names_in_encrypted_files(loader) | _names_in_encrypted_inventories(loader, sources)
+    withheld |= _names_from_vars_plugins(loader, sources, hostvars._inventory.get_host(host))
+    written = {str(name): _as_written(value) for name, value in variables.items()}
+    return {name: Withheld(hash(repr(value))) if name in withheld else value for name, value in written.items()}
 
 
 def _as_written(value: t.Any) -> t.Any:
@@ -96,6 +107,19 @@ def _names_in_encrypted_inventories(loader: t.Any, sources: t.Iterable[str]) -> 
             with contextlib.suppress(KeyStoreError):  # Without the password, Ansible has not read it either.
                 text = vault_files.read(loader, path).decode(errors="replace")
                 names.update(re.findall(r"""(\w+)["']?\s*[:=]""", text))
+    return names
+
+
+def _names_from_vars_plugins(loader: t.Any, sources: t.Iterable[str], host: t.Any) -> set[str]:
+    """Return the names that a host gets from vars plugins other than Ansible's own. Any of them may decrypt."""
+    directories = {loader.get_basedir()}
+    for source in filter(os.path.exists, sources):
+        directories.add(source if os.path.isdir(source) else os.path.dirname(source))
+    names: set[str] = set()
+    for plugin in map(vars_loader.get, list(vars_loader._plugin_instance_cache)):
+        if plugin and plugin.ansible_name.rpartition(".")[2] != "host_group_vars":
+            for directory, entities in itertools.product(directories, (host.get_groups(), [host])):
+                names.update(get_plugin_vars(loader, plugin, directory, entities))
     return names
 
 

@@ -34,9 +34,6 @@ from ..status.evidence import gather
 from . import adopted, carried, steps
 from .adopted import Values
 
-# Ansible does not tell such values from plain ones.
-DECRYPTED_NOTE = "note: values from a vars plugin such as sops are written decrypted. Look for them before you commit"
-
 
 def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResult:
     """Write the inventory and its secrets. Raise RaftError if a server was not understood."""
@@ -76,7 +73,6 @@ def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mo
     lines = [f"{'would write' if inputs.check_mode else 'wrote'} {file}" for file in reversed(texts)]
     if secrets:
         lines.append(f"note: {os.path.basename(secrets_path)} is not encrypted. You can encrypt it with ansible-vault")
-    lines.append(DECRYPTED_NOTE)
     lines += [f"WARNING: {obstacle}" for obstacle in obstacles]
     lines += [f"WARNING: {host}: {note}" for host, server in servers.items() for note in server.get("notes", ())]
     lines += _standby_warnings(inputs, info)

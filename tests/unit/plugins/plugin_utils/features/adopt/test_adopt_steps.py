@@ -108,7 +108,6 @@ def test_the_group_has_what_a_new_host_needs_and_no_secret(tmp_path):
 def test_the_export_says_what_it_leaves_unencrypted(tmp_path):
     summary = "\n".join(export(tmp_path / "new.yml", {name: old_host(name) for name in ALL})["summary"])
     assert "new.secrets.yml is not encrypted" in summary
-    assert "sops are written decrypted" in summary
 
 
 def test_a_repeated_run_keeps_an_inventory_from_before_the_group_of_retired_hosts(tmp_path):
@@ -216,6 +215,14 @@ pathlib.Path("new.yml").write_text(inventory_text)
 pathlib.Path("secrets.yml").write_text(secrets_text)
 print(*sorted(carried.missing_names(written, copied)))
 """
+VARS_PLUGIN = """
+from ansible.plugins.vars import BaseVarsPlugin
+
+class VarsModule(BaseVarsPlugin):
+    def get_vars(self, loader, path, entities):
+        values = {"n1": "holdfast_proxy", "vault": "ansible_ssh_common_args"}
+        return {values[entity.name]: "s3cr3t" for entity in entities if entity.name in values and path.endswith("old")}
+"""
 
 
 @pytest.mark.slow
@@ -228,6 +235,7 @@ def test_templates_and_encrypted_values_are_never_evaluated(tmp_path):
         "password": "password",
         "old/hosts": encrypted("[vault]\nn1 ansible_port=2222"),
         "old/host_vars/n1.yml": encrypted("ansible_password: s3cr3t"),
+        "plugins/decrypting.py": VARS_PLUGIN,
         "extra.yml": encrypted('{"holdfast_token_command": "echo s3cr3t"}'),
         "old/group_vars/vault.yml": f"""
 ansible_become_password: !vault {json.dumps(ciphertext)}
@@ -242,12 +250,13 @@ holdfast_pgp_keys: ["{{{{ inventory_dir }}}}/a.asc", !unsafe "{{{{ text }}}}"]
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).write_text(text)
     command = [sys.executable, "-c", READER, "-i", "old", "-e", "@extra.yml", "--vault-password-file", "password"]
-    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path), "ANSIBLE_VARS_PLUGINS": "plugins"}
     done = subprocess.run(
         command, cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
     assert done.returncode == 0, done.stderr
-    assert done.stdout.split() == ["admin", "ansible_password", "ansible_port", "first_name", "holdfast_token_command"]
+    left_out = {"admin", "ansible_password", "ansible_port", "first_name", "holdfast_token_command"}
+    assert set(done.stdout.split()) == left_out | {"ansible_ssh_common_args", "holdfast_proxy"}
     inventory = (tmp_path / "new.yml").read_text()
     assert yaml.load(inventory, yaml.BaseLoader)["vault"]["vars"] == {
         "ansible_become_password": ciphertext,
