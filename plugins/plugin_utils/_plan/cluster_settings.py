@@ -12,7 +12,7 @@ import typing as t
 
 from ansible.errors import AnsibleError
 
-from ...module_utils._base.errors import RaftError
+from ...module_utils._base.errors import NothingChanged
 from ...module_utils._base.text import grouped
 from .inventory.references import used_names
 from .inventory.values import absolute, flag, names
@@ -21,12 +21,24 @@ from .run_inputs import RunInputs
 
 NAME = "holdfast_cluster_name"
 MANUAL = "docs/operate/several-clusters.md"
+# These must work in an emergency, whatever the inventory's faults are.
+NEVER_REFUSED = ("seal", "snapshot", "status", "unseal")
 
 
-def warning(inputs: RunInputs) -> str:
-    """Return a warning if the hosts disagree about their cluster, or "". Any value but the name may be a secret."""
+def check(inputs: RunInputs) -> None:
+    """Raise RaftError if the hosts disagree about their cluster. A playbook for emergencies only warns."""
+    problem = disagreement(inputs)
+    if not problem:
+        return
+    if inputs.playbook.name not in NEVER_REFUSED:
+        raise NothingChanged(problem)
+    inputs.warn(f"{problem}. This run uses the settings of {inputs.play_hosts[0]} for all hosts")
+
+
+def disagreement(inputs: RunInputs) -> str:
+    """Describe how the hosts disagree about their cluster, or return "". Any value but the name may be a secret."""
     if clusters := _describe_clusters(inputs):
-        return f"{clusters}. This run treats them all as the cluster {inputs.name}. {_advice(inputs)}"
+        return f"{clusters}. {_advice(inputs)}"
     read_names = {*inputs.playbook.all_variables, "holdfast_pki_dir"} - {*inputs.import_names, NAME}
     differences = []
     for name, setting in {**SETTINGS, **CLUSTER_ROLE_SETTINGS}.items():
@@ -37,24 +49,14 @@ def warning(inputs: RunInputs) -> str:
     if not differences:
         return ""
     return (
-        f"This run takes the settings of the cluster {inputs.name} from {inputs.play_hosts[0]}, and other hosts "
-        f"differ: {'; '.join(differences)}. Set each for the whole group {inputs.group}"
+        f"These settings of the cluster {inputs.name} differ from those of {inputs.play_hosts[0]}: "
+        f"{'; '.join(differences)}. Set each for the whole group {inputs.group}"
     )
 
 
 def check_one_cluster(inputs: RunInputs) -> str:
-    """Refuse to initialise or join servers in a group with several cluster names."""
-    clusters = _describe_clusters(inputs)
-    if not clusters:
-        return ""
-    return f"{clusters}. This run could join them into one, so nothing was changed. {_advice(inputs)}"
-
-
-def check_new_servers(inputs: RunInputs) -> None:
-    """Raise RaftError if the group has several cluster names, and an inspected host has no data yet."""
-    has_new_server = not all(inputs.registered(host).inspection.get("has_data") for host in inputs.play_hosts)
-    if has_new_server and (error := check_one_cluster(inputs)):
-        raise RaftError(error)
+    """Refuse a group with several cluster names."""
+    return _describe_clusters(inputs)
 
 
 def _hosts_by_cluster(inputs: RunInputs) -> dict[str, list[str]]:

@@ -164,14 +164,11 @@ def _validate(
             installed.check_generated(inputs, generated)
         jobs.check_home(inputs, run_module)
     if is_first:
-        if warning := cluster_settings.warning(inputs):
-            inputs.warn(warning)
+        cluster_settings.check(inputs)
         if error := first_error(inputs):
             raise RaftError(error)
         if playbook.written_paths:
             installed.check(inputs, playbook.written_paths(inputs))
-    if stage is Stage.PLAN and playbook.builds:
-        cluster_settings.check_new_servers(inputs)
     if stage is Stage.PLAN and playbook.creates_cluster:
         _check_new_cluster(inputs, run_module)
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import addresses, validation, written_paths, zones
-from ..._plan.cluster_settings import check_one_cluster
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..servers.playbooks import BUILD
@@ -28,7 +27,6 @@ RECOVER_QUORUM = Playbook[RunInputs](
     includes=(BUILD, SNAPSHOT),
     overrides=(overrides.FENCING,),
     rules=(
-        check_one_cluster,
         validation.check_in_service,
         validation.check_service_is_known,
         rules.check_raft_storage,
