@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# Saves the snapshot of a run that changes the version. A failure is only a warning, because the run may be a repair.
+# Saves the snapshot of a run that changes the version. The last step decides whether a failure stops the run.
 - name: Try to save the snapshot
   when:
     - not holdfast_plan.rollback_snapshot.obstacle
@@ -35,7 +35,7 @@
       ignore_errors: true  # The controller's connection string may need a secret that this job lacks.
       when: holdfast_plan.in_database
 
-- name: Warn if the snapshot was not saved
+- name: Check that the snapshot was saved
   holdfast.raft.cluster_plan:
     step: report_rollback_snapshot
     result: "{{ _hf_dumped if holdfast_plan.in_database else _hf_saved }}"

@@ -59,8 +59,8 @@ def test_a_setting_that_the_new_version_rejects_stops_the_run_before_any_restart
     settings = "-e" + json.dumps({"holdfast_node_settings": lockout})
     built_cluster.play("build", settings)
     for flags in (["--check"], []):
-        output = built_cluster.play(*upgrade, settings, *flags, fails=True).output
-        assert re.search(r"\[n3\].*the new version rejects .*lockout_duration", output)
+        output = " ".join(built_cluster.play(*upgrade, settings, *flags, fails=True).output.split())
+        assert re.search(r"n3.*the new version rejects .*lockout_duration", output), output
         assert "Restart the node" not in output
     built_cluster.play(*upgrade, "--check")
 

@@ -47,6 +47,7 @@ DIFFERENCES = Check("version_differences", "start a version in which a policy or
 POSSIBLE_DIFFERENCES = Check(
     "possible_differences", "start a version with differences that matter only if clients send certain requests"
 )
+ROLLBACK_SNAPSHOT = Check("rollback_snapshot", "change the version without saving a snapshot first")
 DAMAGED_FILES = Check("damaged_files", "restart the only server with the data, although its files may be damaged")
 TAKEOVER = Check("takeover", "move the leadership although a possible successor would fail its clients")
 # Members

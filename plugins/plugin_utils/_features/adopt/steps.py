@@ -103,7 +103,7 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         warnings.append("The servers' API has no TLS, so tokens and unseal keys cross the network unencrypted")
     if switching and not has_begun:
         path = steps.rollback_path(inputs, run_module, "adoption")
-        build_plan["rollback_snapshot"] = {"path": path, "versions": "", "obstacle": ""}
+        build_plan["rollback_snapshot"] = {"path": path, "versions": "", "obstacle": "", "is_required": True}
         build_plan["saving_first"] = switching[:1]
     return {**build_plan, **entries, "warnings": warnings}
 

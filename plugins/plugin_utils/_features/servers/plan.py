@@ -26,6 +26,7 @@ class RollbackSnapshot(t.TypedDict):
     path: str  # its file on the controller
     versions: str  # such as `0.3.0 -> 0.4.0`
     obstacle: str  # the reason why it cannot be saved, if that is known in advance
+    is_required: bool  # whether a leader serves, so that the run stops without it
 
 
 class FirewallPlan(t.TypedDict):

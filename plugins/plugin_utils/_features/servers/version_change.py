@@ -4,9 +4,9 @@
 
 """The safeguards of every run that starts a server with another version.
 
-Such a run first saves a snapshot, because OpenBao and Vault have no other rollback. If it cannot, it only warns,
-because the run may be the repair that the cluster needs. It refuses a version that lacks the type of a mount or of
-the seal, or in which a policy or role would stop working or grant more.
+Such a run first saves a snapshot, because OpenBao and Vault have no other rollback. If it cannot, it stops. Without
+a leader, it only warns, because the run may be the repair that the cluster needs. It refuses a version that lacks the
+type of a mount or of the seal, or in which a policy or role would stop working or grant more.
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import os
 import typing as t
 
 from ....module_utils._base import overrides
+from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.behaviour.model import Server
@@ -24,7 +25,7 @@ from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..snapshot import steps
-from .plan import BuildPlan
+from .plan import BuildPlan, RollbackSnapshot
 
 
 class VersionChange(t.NamedTuple):
@@ -88,8 +89,13 @@ def plan_safeguards(
         obstacle = f"{inputs.paths.snapshots} is inside an installed collection. Set holdfast_snapshot_dir"
     elif not can_save_now and not unseals_first:
         obstacle = "no leader responds"
+    elif preflight["has_leader"] and not preflight["token"] and not inputs.in_database:
+        obstacle = "the run has no token"
 
-    safeguards: BuildPlan = {"rollback_snapshot": {"path": path, "versions": change.describe(), "obstacle": obstacle}}
+    has_leader = preflight["has_leader"] or (unseals_first and not inputs.leave_sealed)
+    is_required = has_leader and not inputs.reboots  # A reboot starts the old version.
+    snapshot = RollbackSnapshot(path=path, versions=change.describe(), obstacle=obstacle, is_required=is_required)
+    safeguards: BuildPlan = {"rollback_snapshot": snapshot}
     if can_save_now or obstacle:
         safeguards["saving_first"] = change.hosts[:1]
     else:
@@ -167,7 +173,7 @@ def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Se
 
 
 def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, plan: BuildPlan) -> ModuleResult:
-    """Return a line that names both versions and the snapshot, with a warning if it was not saved."""
+    """Return a line that names both versions and the snapshot. Raise RaftError if a required one is missing."""
     rollback = plan["rollback_snapshot"]
     # After a reboot, the inventory's version is installed only if the old one does not come back.
     verb = "may change" if inputs.reboots else "changes"
@@ -179,10 +185,14 @@ def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, plan: Bu
         error = inputs.result.get("msg") or "no file was written"
     if not error:
         return {"line": f"{change}, and this snapshot was saved first: {rollback['path']}"}
-    warning = (
-        f"No snapshot was saved before {change}: {error.rstrip('.')}. The run goes on, so keep your newest snapshot "
-        "for a rollback"
-    )
+    problem = f"No snapshot was saved before {change}: {error.rstrip('.')}"
+    if rollback["is_required"] and not inputs.use_override(overrides.ROLLBACK_SNAPSHOT):
+        raise RaftError(
+            f"{problem}. No server was restarted. Remove the cause, and run again. To go on without a rollback, "
+            f"set {overrides.ROLLBACK_SNAPSHOT.setting}",
+            overrides.ROLLBACK_SNAPSHOT.symptom,
+        )
+    warning = f"{problem}. The run goes on, so keep your newest snapshot for a rollback"
     return {"line": f"{change} without a snapshot", "warnings": [warning]}
 
 

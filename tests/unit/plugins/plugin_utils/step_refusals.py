@@ -35,6 +35,7 @@ NEEDS_REAL_RUN = (
     "The cluster runs, but it does not accept",
     "look for a rule that denies this",
     "because the snapshot was not saved",
+    "No snapshot was saved before .*no file was written",
     "still responds there, though the servers",
     "could be elected. Stop these servers now",
     "The renewal was not undone",

@@ -7,6 +7,7 @@ import pathlib
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import version_change
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except
@@ -107,8 +108,19 @@ def test_a_sealed_cluster_is_unsealed_first():
 def test_a_stopped_cluster_is_still_repaired(storage, obstacle):
     preflight = {"has_leader": False, "restarting": [], "versions": []}
     result = planned(hosts=dict.fromkeys(ALL, host(running=False)), preflight=preflight, holdfast_storage=storage)
-    assert result["rollback_snapshot"]["obstacle"] == obstacle
+    assert (result["rollback_snapshot"]["obstacle"], result["rollback_snapshot"]["is_required"]) == (obstacle, False)
     assert (result["installing"], result["saving_first"], result["versions"]) == (ALL, ["n1"], ["1.19.0"])
+
+
+@pytest.mark.parametrize(
+    ("preflight", "check_mode"), [({}, False), ({"has_leader": False}, False), ({"token": False}, True)]
+)
+def test_a_cluster_that_serves_gets_no_new_version_without_a_snapshot(preflight, check_mode):
+    plan = planned(preflight=preflight)
+    report = step("build", "report_rollback_snapshot")
+    with pytest.raises(RaftError, match="holdfast_override=rollback_snapshot"):
+        report(run_inputs(check_mode=check_mode, holdfast_override=all_checks_except("rollback_snapshot")), None, plan)
+    assert report(run_inputs(check_mode=check_mode, holdfast_override="rollback_snapshot"), None, plan)["warnings"]
 
 
 def test_no_snapshot_goes_into_an_installed_collection(monkeypatch):
@@ -132,7 +144,7 @@ def test_only_holdfast_has_policies_that_an_upgrade_widens():
     ids=["saved", "check mode", "denied", "stopped"],
 )
 def test_the_report_names_the_file_or_warns(path, obstacle, arguments, line, cause):
-    earlier = {"rollback_snapshot": {"path": path, "versions": "1 -> 2", "obstacle": obstacle}}
+    earlier = {"rollback_snapshot": {"path": path, "versions": "1 -> 2", "obstacle": obstacle, "is_required": False}}
     report = step("build", "report_rollback_snapshot")(run_inputs(**arguments), None, earlier)
     assert "1 -> 2" in report["line"]
     assert line in report["line"]
