@@ -125,7 +125,7 @@ from urllib.parse import urlsplit
 from ansible.errors import AnsibleParserError
 from ansible.plugins.inventory import BaseInventoryPlugin, Cacheable, Constructable
 
-from ..module_utils._base.address import own_api_addresses, shared_addresses
+from ..module_utils._base.address import is_same_url, own_api_addresses, shared_addresses
 from ..module_utils._base.ansible_yaml import is_template
 from ..module_utils._base.errors import Forbidden, RaftError, Unreachable
 from ..module_utils._cluster.models import NON_VOTER, ClusterView, role_of
@@ -336,7 +336,7 @@ class InventoryModule(BaseInventoryPlugin, Constructable, Cacheable):  # type: i
                 continue
             other_address = str(others[name].vars["holdfast_node_api_addr"])
             address = str(host["holdfast_node_api_addr"])
-            if other_address != address:
+            if not is_same_url(other_address, address):
                 raise AnsibleParserError(
                     f"two clusters in the inventory have a host named {name}, one at {other_address} and one at "
                     f"{address}: {advice}"

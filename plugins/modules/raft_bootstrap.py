@@ -224,6 +224,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..module_utils._base.address import have_common_url
 from ..module_utils._base.errors import RaftError
 from ..module_utils._cluster import election, forecasting, module_base
 from ..module_utils._cluster.seal import init as seal_init
@@ -336,7 +337,7 @@ def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
         return
     distinct_urls = dict.fromkeys([params["url"], *params["peers"]])
     urls = [url.rstrip("/") for url in distinct_urls]
-    if proven or set(urls) & set(key_store.servers()):
+    if proven or have_common_url(urls, key_store.servers()):
         key_store.claim(urls)
 
 

@@ -11,6 +11,7 @@ import typing as t
 from urllib.parse import urlsplit
 
 DEFAULT_PORT = 8200
+SCHEME_PORTS = {"https": 443, "http": 80}
 DEFAULT_ADDRESS = "127.0.0.1:8200"  # of a listener
 LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
 Endpoint = t.Tuple[str, int]
@@ -90,6 +91,41 @@ def endpoint(address: str, port: int = DEFAULT_PORT) -> Endpoint:
         return host, port
 
 
+def is_same_address(configured: str, stored: str) -> bool:
+    """Return whether a cluster_addr is the one that Raft has stored. An address without a port matches any port."""
+    host, port = endpoint(stored)
+    return endpoint(configured, port) == (host, port)
+
+
+def url_key(address: str) -> tuple[str, Endpoint, str]:
+    """Return a value that is equal for all spellings of a URL. A missing port is that of the scheme, as for clients."""
+    scheme, _sign, rest = address.strip().rpartition("://")
+    scheme = scheme.lower()
+    _authority, _slash, path = rest.partition("/")
+    try:
+        return scheme, endpoint(address, SCHEME_PORTS.get(scheme, DEFAULT_PORT)), path.rstrip("/")
+    except ValueError:  # A server can advertise any text.
+        return scheme, (rest, 0), ""
+
+
+def is_same_url(first: str, second: str) -> bool:
+    return url_key(first) == url_key(second)
+
+
+def have_common_url(first: t.Iterable[str], second: t.Iterable[str]) -> bool:
+    return not set(map(url_key, first)).isdisjoint(map(url_key, second))
+
+
+def spelled_as(address: str, known_urls: t.Sequence[str]) -> str:
+    """Return a URL in the spelling that it has in `known_urls`, if it is among them, and without a trailing slash.
+
+    URLs from servers and records pass through this where they enter, so that later code can compare strings.
+    """
+    if address not in known_urls:
+        address = next((known for known in known_urls if is_same_url(known, address)), address)
+    return address.rstrip("/")
+
+
 def local_endpoint(listen: str) -> Endpoint:
     """Return the host and port at which a machine reaches its own listen address."""
     host, port = endpoint(listen)
@@ -102,7 +138,7 @@ def covers(names: t.Iterable[str], host: str) -> bool:
         return ipaddress.ip_address(host) in [ipaddress.ip_address(name) for name in names if is_ip(name)]
     host = host.lower().rstrip(".")
     wildcard = f"*.{host.partition('.')[2]}"
-    return any(name.lower() in (host, wildcard) for name in names)
+    return any(name.lower().rstrip(".") in (host, wildcard) for name in names)
 
 
 def shared_name(certificates: t.Sequence[t.Sequence[str]]) -> str:

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import typing as t
 
+from .._base.address import is_same_url
 from .._base.errors import Unreachable
 from .._base.products import HOLDFAST
 from .._base.waiter import Waiter
@@ -25,7 +26,7 @@ FIRST_ELECTION_S = 35.0  # After their start, OpenBao and Vault wait 15 to 30 se
 
 def wait_for_leader(client: Client, other_urls: t.Sequence[str], waiter: Waiter) -> bool:
     """Return whether the server of `client` or one of the others has a leader. Wait only while they could elect one."""
-    other_urls = [url for url in other_urls if url.rstrip("/") != client.url]
+    other_urls = [url for url in other_urls if not is_same_url(url, client.url)]
     settings = impatient(client.settings)
     for _round in waiter.at_most(FIRST_ELECTION_S).rounds(POLL_INTERVAL_S):
         node = try_node(client)  # A new leader responds only when it has loaded its mounts.

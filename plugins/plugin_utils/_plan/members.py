@@ -13,6 +13,7 @@ import json
 import typing as t
 
 from ...module_utils._base import durable
+from ...module_utils._base.address import have_common_url
 from ...module_utils._cluster.backup import history
 from ...module_utils._host.facts import text_of
 
@@ -39,14 +40,15 @@ class Members(t.NamedTuple):
         """
         if earlier is None:
             return self
-        wiped = {*(earlier.wiped or ()), *(self.wiped or ())} - set(self.servers)
+        all_wiped = {*(earlier.wiped or ()), *(self.wiped or ())}
+        wiped = [url for url in all_wiped if not have_common_url([url], self.servers)]
         record = self._replace(wiped=sorted(wiped) or None, discarded=earlier.discarded, lost=earlier.lost)
-        if earlier.lineage is None or not set(self.servers) & set(earlier.servers):
+        if earlier.lineage is None or not have_common_url(self.servers, earlier.servers):
             return record
         if self.cluster_id and earlier.cluster_id and self.cluster_id != earlier.cluster_id:
             return record
         record = record._replace(cluster_id=self.cluster_id or earlier.cluster_id, lineage=earlier.lineage)
-        if earlier.lineage and with_data and set(with_data).isdisjoint(earlier.servers):
+        if earlier.lineage and with_data and not have_common_url(with_data, earlier.servers):
             discarded = [*(earlier.discarded or ()), history.id_of(earlier.lineage)]
             return record._replace(lineage=earlier.lineage[:-1], discarded=discarded)
         return record

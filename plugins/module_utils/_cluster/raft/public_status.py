@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base.address import is_same_url
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node
@@ -54,7 +55,7 @@ def _doubt_without_comparison(node: Node, members: t.Sequence[Node]) -> str:
 
 def wait_until_following(client: Client, member_urls: t.Sequence[str], waiter: Waiter) -> str:
     """Wait until the server of `client` follows the members' leader. Return the remaining doubt, or ""."""
-    other_urls = [url for url in member_urls if url.rstrip("/") != client.url]
+    other_urls = [url for url in member_urls if not is_same_url(url, client.url)]
     log_index = 0
     for _round in waiter.rounds(POLL_INTERVAL_S):
         members = read_nodes(other_urls, impatient(client.settings))

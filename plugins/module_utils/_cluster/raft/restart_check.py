@@ -9,11 +9,12 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
+from ..._base.address import is_same_address
 from ..._base.errors import ApiError, Forbidden, Refused, TimedOut, Unreachable
 from ..._base.products import HOLDFAST
 from ..._base.versions import without_packaging
 from ..._base.waiter import Waiter
-from ..models import ClusterView, Node, hostport
+from ..models import ClusterView, Node
 from ..session import Cluster, check_not_removed, read_nodes
 from ..workers import within
 from .mixed_versions import correct_health, with_addresses
@@ -121,15 +122,6 @@ def name_of(view: ClusterView | None, node_id: str, url: str | None) -> str:
     """Return the cluster's node ID for the server that the inventory calls `node_id`."""
     server = view.meant(node_id, url or "") if view else None
     return server.node_id if server else node_id
-
-
-def is_same_address(configured: str, replicated: str) -> bool:
-    """Return whether a configured cluster_addr matches a member's HOST:PORT.
-
-    An address without a port matches any port.
-    """
-    wanted = hostport(configured).lower()
-    return wanted in (replicated.lower(), replicated.lower().rpartition(":")[0])
 
 
 def unsealed(node: Node) -> bool | None:

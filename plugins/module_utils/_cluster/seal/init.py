@@ -11,6 +11,7 @@ import dataclasses
 import typing as t
 
 from ..._base import progress, server_texts
+from ..._base.address import is_same_url
 from ..._base.errors import ApiError, NoConnection, OutcomeUnknown, RaftError, Refused, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
@@ -103,7 +104,7 @@ class Bootstrap:
         Raises Refused if continuing could lose or overwrite keys.
         """
         self.waiter.retry(lambda: read_node(self.client), f"{self.client.url} to respond", (Unreachable,))
-        peers = [url.rstrip("/") for url in self.peers if url.rstrip("/") != self.client.url]
+        peers = [url.rstrip("/") for url in self.peers if not is_same_url(url, self.client.url)]
         self._read([self.client.url, *peers])
         self.kept = self.key_store.read()
         if not self.nodes[0].reachable:

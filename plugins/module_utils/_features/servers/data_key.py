@@ -191,7 +191,7 @@ def find_absent(cluster: Cluster, leader: Client, members: t.Mapping[str, str]) 
         view = cluster.view_at(leader)
         if len(names) < len(view.servers):  # If all members have been examined, none must be named twice.
             for member in view.servers:
-                if member.healthy is False and member.api_address.rstrip("/") not in names:
+                if member.healthy is False and member.api_address not in names:
                     absent.setdefault(member.node_id, "is not healthy")
     return dict(sorted(absent.items()))
 

@@ -306,7 +306,7 @@ def standby_failing(evidence: Evidence) -> t.Iterator[Diagnosis]:
             yield Diagnosis(server.name, cause + _quoted([server]), remedy, restart)
     listed_urls = [node.url for node in evidence.nodes]
     for member in evidence.unmatched:
-        url = member.api_address.rstrip("/")
+        url = member.api_address
         probe = evidence.observed.probes.get(url)
         if probe and probe.client_error and url not in listed_urls:
             cause = f"{member.node_id} at {url} fails its clients: {probe.client_error}"

@@ -46,7 +46,7 @@ def member_rows(view: ClusterView, nodes: list[Node]) -> list[MemberStatus]:
     applied_indexes = {node.url: node.applied_index for node in nodes if node.reachable}
     rows = []
     for server in view.servers:
-        index = applied_indexes.get(server.api_address.rstrip("/"))
+        index = applied_indexes.get(server.api_address)
         if index is None:
             index = server.last_index
         row = MemberStatus(
@@ -84,7 +84,7 @@ def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
     except Unreachable as exc:
         for node in nodes:
             if node.reachable and not node.sealed and node.leader_address:
-                return Client(node.url, cluster.settings), node.leader_address.rstrip("/"), str(exc)
+                return Client(node.url, cluster.settings), node.leader_address, str(exc)
         raise
 
 
@@ -247,7 +247,7 @@ def _read_membership(
             forwarding = [node for node, status in statuses.items() if status == http.HTTPStatus.OK]
             if forwarding:
                 client = Client(forwarding[0].url, short)
-                leader_url = forwarding[0].leader_address.rstrip("/")
+                leader_url = forwarding[0].leader_address
                 leader = leader._replace(url=leader_url)
             elif len(unsealed_nodes) <= len(nodes) / 2:
                 is_denied = http.HTTPStatus.FORBIDDEN in statuses.values()

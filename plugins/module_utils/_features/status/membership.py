@@ -264,7 +264,7 @@ def unknown_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if names and evidence.has_inventory:
         if candidates:
             remedy = f"Set holdfast_node_id for {', '.join(candidates)}"
-        elif any(member.api_address.rstrip("/") in host_urls for member in evidence.unmatched):
+        elif any(member.api_address in host_urls for member in evidence.unmatched):
             remedy = "They share a host's API address, as behind a load balancer. Add each one with its own address"
         else:
             remedy = "Add them. To remove them, add their hosts to the group holdfast_retired, and run shrink"

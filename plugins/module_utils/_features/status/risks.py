@@ -149,7 +149,7 @@ def login_crl_outdated(evidence: Evidence) -> t.Iterator[Diagnosis]:
 
 def _advertised(evidence: Evidence, server: ServerFacts) -> tuple[str, bool]:
     """Return a server's advertised API address if it does not work from here, and whether it can work anywhere."""
-    address = server.member.api_address.rstrip("/") if server.member and server.unsealed else ""
+    address = server.member.api_address if server.member and server.unsealed else ""
     if not address or address == server.node.url:
         return "", True
     host, port = endpoint(address)

@@ -29,7 +29,7 @@ def port_blocked(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     listens = _accepts(server.report.next_start.get("listening", ()), server.node.url)
     view = evidence.observed.view
     # Only an active leader lists the API addresses, here in response to a request that a standby has forwarded.
-    leads = view and view.leader and view.leader.api_address.rstrip("/") == server.node.url
+    leads = view and view.leader and view.leader.api_address == server.node.url
     if not server.stopped or not (listens or leads):
         return None
     cause = f"{server.label} runs and listens, but this controller cannot connect to it ({server.node.error})"

@@ -14,6 +14,7 @@ import glob
 import os
 import typing as t
 
+from ....module_utils._base.address import spelled_as
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ..._plan import changes, shell_file
@@ -37,8 +38,8 @@ def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> CleanPl
 def clean(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> CleanPlan:
     """Find out whether the key file on the controller belongs to the cluster, while its servers still respond."""
     path = inputs.paths.keys.shares_file
-    addresses = [member.url.rstrip("/") for member in inputs.servers(inputs.groups[inputs.group]).values()]
-    owners = inputs.paths.keys.owners
+    addresses = [member.url for member in inputs.servers(inputs.groups[inputs.group]).values()]
+    owners = [spelled_as(owner, addresses) for owner in inputs.paths.keys.owners]
     has_key_file = bool(path) and os.path.isfile(path)
     is_recorded_owner = bool(set(owners) & set(addresses))
     owns_keys = is_recorded_owner
@@ -160,7 +161,7 @@ def _describe_kept_backups(inputs: RunInputs) -> str:
 def _unknown_urls(inputs: RunInputs, nodes: t.Iterable[NodeStatus]) -> list[str]:
     """Return the addresses that give no status, and at which a server that needs the keys may still run."""
     stopped_hosts = [host for host in inputs.play_hosts if "stop" in inputs.registered(host).inspection.get("done", ())]
-    stopped_urls = {member.url.rstrip("/") for member in inputs.servers(stopped_hosts).values()}
+    stopped_urls = {member.url for member in inputs.servers(stopped_hosts).values()}
     urls = [node["url"] for node in nodes if node.get("error") and node["port_state"] != "closed"]
     return [url for url in urls if url not in stopped_urls]
 

@@ -9,11 +9,10 @@ from __future__ import annotations
 import shlex
 import typing as t
 
-from ....module_utils._base.address import endpoint
+from ....module_utils._base.address import endpoint, is_same_address
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.text import playbook_arguments
-from ....module_utils._cluster.raft.restart_check import is_same_address
 from ..._plan import addresses, command_line
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.run_inputs import RunInputs

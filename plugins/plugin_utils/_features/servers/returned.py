@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ....module_utils._base.address import have_common_url
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.models import Node
 from ..._plan.modules import RunModule
@@ -42,4 +43,4 @@ def _awaits_leader(node: Node, cluster: t.Iterable[Node]) -> bool:
     if node.sealed or node.is_leader or node.removed or node.lacks_data_key:
         return False
     leader_addresses = [other.leader_address for other in cluster if other.is_leader]
-    return bool(leader_addresses) and node.leader_address not in leader_addresses
+    return bool(leader_addresses) and not have_common_url([node.leader_address], leader_addresses)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import datetime
 
 from ....module_utils._base import secret_files
-from ....module_utils._base.address import covers, url
+from ....module_utils._base.address import covers, is_same_url, url
 from ....module_utils._base.durable import write_credential
 from ....module_utils._base.errors import RaftError
 from ....module_utils._host.pki import certificate, x509
@@ -31,7 +31,7 @@ def locate(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult
     address = member["url"]
     configured = url(inspection.get("api_addr") or address)
     # The unseal keys go there, so the address must be verified by TLS.
-    if configured != address and configured.startswith("https://"):
+    if not is_same_url(configured, address) and configured.startswith("https://"):
         if address in raft_info(run_module, url=[address, configured], probe=False)["not_answering"]:
             address = configured
     error = inputs.result.get("error", "")

@@ -75,7 +75,7 @@ def _retired_states(inputs: RunInputs, run_module: RunModule, info: ClusterInfo,
     observed = Observation.from_dict(info["observed"])
     if observed.view is None:
         return {}
-    member_urls = {*inputs.api()["url"], *(member.api_address.rstrip("/") for member in observed.view.servers)}
+    member_urls = {*inputs.api()["url"], *(member.api_address for member in observed.view.servers)}
     urls = {}
     for host in retired:
         url = api_address(host, inputs.hostvars[host])

@@ -1,15 +1,19 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of inferring API addresses that the cluster does not report."""
+"""Tests of comparing addresses, and of inferring API addresses that the cluster does not report."""
 
 from __future__ import annotations
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.address import (
+    covers,
     endpoint,
     infer_api_addresses,
+    is_same_address,
+    is_same_url,
     own_api_addresses,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import parse_view
 
 NAMES = {"vault2.example": {"10.0.0.2"}}
 KNOWN = ("https://10.0.0.1:8200", "10.0.0.1:8201")
@@ -74,3 +78,47 @@ def test_a_load_balancer_is_no_members_address(urls: list[str], port: int) -> No
     assert own_api_addresses(members, urls, lambda _host: set()) == {
         f"n{number}": f"https://10.0.0.{number}:{port}" for number in (1, 2, 3)
     }
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "is_same"),
+    [
+        ("https://[fd00:0::1]:8200", "https://[FD00::1]:8200", True),
+        ("HTTPS://Vault.example.:8200/", "https://vault.example:8200", True),
+        ("https://vault.example", "https://vault.example:443", True),
+        ("http://vault.example", "http://vault.example:80/", True),
+        ("https://vault.example", "https://vault.example:8200", False),
+        ("http://vault.example:8200", "https://vault.example:8200", False),
+        ("https://balancer/a", "https://balancer/b", False),
+        ("https://[fd00::1:8200", "https://[fd00::1]:8200", False),
+        ("", "https://vault.example", False),
+    ],
+)
+def test_urls_are_compared_by_their_meaning(first, second, is_same):
+    assert is_same_url(first, second) == is_same
+
+
+@pytest.mark.parametrize(
+    ("configured", "stored", "is_same"),
+    [
+        ("https://[fd00:0::1]:8201", "[fd00::1]:8201", True),
+        ("https://N1.example.:8201/", "n1.example:8201", True),
+        ("https://[fd00::1]", "[fd00::1]:9201", True),
+        ("https://n1:8201", "n1:9201", False),
+        ("https://n2:8201", "n1:8201", False),
+        ("", "n1:8201", False),
+    ],
+)
+def test_cluster_addresses_are_compared_by_their_meaning(configured, stored, is_same):
+    assert is_same_address(configured, stored) == is_same
+
+
+def test_a_certificate_covers_a_name_with_or_without_its_final_dot():
+    assert covers(["vault.example."], "Vault.example")
+
+
+def test_a_members_api_address_gets_the_users_spelling():
+    configuration = {"config": {"servers": [{"node_id": "n1", "address": "[fd00:0::1]:8201"}]}}
+    nodes = [{"cluster_address": "https://[fd00::1]:8201/", "api_address": "https://N1.example./"}]
+    (server,) = parse_view(configuration, None, {"nodes": nodes}, ["https://n1.example:443"]).servers
+    assert server.api_address == "https://n1.example:443"

@@ -11,13 +11,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.unseal import add
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import read_node
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Response
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Response, Settings
 
 
 class Standby:
     """A fake OpenBao 2.6.2 standby during a seal migration."""
 
     url = "https://n2:8200"
+    settings = Settings()
 
     def __init__(self, said: str) -> None:
         self._said = said

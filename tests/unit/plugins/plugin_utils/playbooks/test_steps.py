@@ -607,6 +607,13 @@ def test_unsafe_removals_are_refused(member_ids, variables, error):
             shrink.shrink(run, Servers(raft_info=members(*member_ids)), {})
 
 
+def test_clean_recognises_its_keys_under_another_spelling_of_the_address(tmp_path):
+    record_owners(tmp_path / "secrets/init.json", "https://N1.:8200/")
+    (tmp_path / "secrets/init.json").touch()
+    plan = clean.clean(run_inputs("clean", holdfast_home=str(tmp_path)), Servers(), {"all_hosts": list(HOSTS)})
+    assert (plan["keeps"], plan["key_user_urls"]) == (False, URLS)
+
+
 @pytest.mark.parametrize(
     ("server", "variables", "error"),
     [
