@@ -67,8 +67,9 @@ steps:
   - move: [vault1, vault2, vault3]
     api_only: true
   - play: unseal
-    fails: new API address for vault1, vault2, vault3
+    fails: new API address for vault1, vault2, vault3.*holdfast_pki_subject_alt_names
     unused: true
+  - variables: {holdfast_pki_subject_alt_names: ["IP:192.0.2.11", "IP:192.0.2.12", "IP:192.0.2.113"]}
   - follow: build -e holdfast_tls_server_name=localhost
 
   - play: shrink
