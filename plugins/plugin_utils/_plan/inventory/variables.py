@@ -314,8 +314,8 @@ SETTINGS = {
     # Removing servers
     "holdfast_remove": Setting(
         "list",
-        "The hosts to remove. Without it, shrink removes the members that the group no longer names. build leaves "
-        "them alone.",
+        "The hosts to remove. Without it, shrink removes the retired hosts, and the dead members that the group lacks. "
+        "build leaves them alone.",
     ),
     "holdfast_wipe": Setting("bool", "Stop and wipe the servers that left.", default="true"),
     # Overriding checks
