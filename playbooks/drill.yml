@@ -39,10 +39,14 @@
       become: "{{ _hf_become }}"
       when: inventory_hostname in holdfast_plan.inspecting
 
+    - name: Look for the scheduled snapshots
+      ansible.builtin.import_tasks: tasks/list_snapshots.yml
+
     - name: Choose the host
       holdfast.raft.cluster_plan:
         playbook: drill
         step: plan
+        result: "{{ _hf_listed }}"
       register: holdfast_plan
       run_once: true
 
@@ -55,6 +59,7 @@
             cluster_name: "{{ holdfast_plan.name }}"
             cluster_id: "{{ holdfast_plan.drill.cluster_id }}"
             lineage: "{{ holdfast_plan.drill.lineage }}"
+            elsewhere: "{{ holdfast_plan.drill.elsewhere }}"
             path: "{{ holdfast_plan.drill.path or omit }}"
             schedule: "{{ omit if holdfast_plan.drill.path else holdfast_snapshot_schedule }}"
             snapshot: "{{ holdfast_plan.drill.snapshot }}"

@@ -28,10 +28,14 @@
       become: "{{ _hf_become }}"
       when: inventory_hostname in holdfast_plan.inspecting
 
+    - name: Look for the scheduled snapshots
+      ansible.builtin.import_tasks: tasks/list_snapshots.yml
+
     - name: Choose the host
       holdfast.raft.cluster_plan:
         playbook: recover_secrets
         step: plan
+        result: "{{ _hf_listed }}"
       register: holdfast_plan
       run_once: true
 

@@ -66,6 +66,7 @@ HOST_MODULES = (
     "secret_recovery",
     "snapshot_fetch",
     "snapshot_job",
+    "snapshot_list",
 )
 
 

@@ -62,6 +62,11 @@ options:
     type: str
     default: ""
     version_added: 0.7.0
+  elsewhere:
+    description: Private. What the controller knows of the snapshots that this host may not see.
+    type: dict
+    default: {}
+    version_added: 0.10.0
   shares_file:
     description: The file with the unseal keys or recovery keys, in a format that M(holdfast.raft.raft_unseal) reads.
     type: path
@@ -226,6 +231,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
     "snapshot": {"type": "str", "default": ""},
     "cluster_id": {"type": "str", "default": ""},
     "lineage": {"type": "str", "default": ""},
+    "elsewhere": {"type": "dict", "default": {}},
     "shares_file": {"type": "path", "no_log": False},
     "shares_command": {"type": "list", "elements": "str", "no_log": False},
     "seal_key_files": {"type": "list", "elements": "path", "default": [], "no_log": False},

@@ -52,6 +52,11 @@ options:
     type: str
     default: ""
     version_added: 0.7.0
+  elsewhere:
+    description: Private. What the controller knows of the snapshots that this host may not see.
+    type: dict
+    default: {}
+    version_added: 0.10.0
   rebuilt:
     description: Whether the running cluster replaces a lost one. Its own snapshots are then never V(latest).
     type: bool
@@ -123,6 +128,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import RaftError, Refused
 from ..module_utils._cluster.backup import choice, history
+from ..module_utils._cluster.backup.elsewhere import Elsewhere
 from ..module_utils._cluster.backup.names import file_safe
 from ..module_utils._cluster.backup.schedule import Schedule
 from ..module_utils._features.snapshot import job, job_state
@@ -134,6 +140,7 @@ SPEC: dict[str, dict[str, t.Any]] = {
     "snapshot": {"type": "str", "default": "latest"},
     "cluster_id": {"type": "str", "default": ""},
     "lineage": {"type": "str", "default": ""},
+    "elsewhere": {"type": "dict", "default": {}},
     "rebuilt": {"type": "bool", "default": False},
 }
 
@@ -141,7 +148,9 @@ SPEC: dict[str, dict[str, t.Any]] = {
 def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     """Download the chosen snapshot into the task's temporary directory, as a file that the login user can read."""
     target = Target(Schedule.parse({**params["schedule"], "environment": action_data["environment"]}))
-    files = target.files()
+    own_files = target.files()
+    elsewhere = Elsewhere(**params.get("elsewhere", {}))
+    files = elsewhere.with_files(own_files)
     running = params["cluster_id"]
     lineage = job_state.running_lineage(params["cluster_name"], running, params["lineage"])
     possible_lineages = []
@@ -152,9 +161,12 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
         possible_lineages = [recorded, lineage]
     try:
         now = max(action_data["now"], time.time())  # Either clock may be behind, which would hide the newest snapshots.
+        elsewhere.check_any_was_found(files)
         name = choice.choose(
             files, params["cluster_name"], params["snapshot"], now, running, params["rebuilt"], lineage
         )
+        elsewhere.check_newest(name, files, now, params["snapshot"])
+        elsewhere.check_is_here(name, own_files)
     except Refused as exc:
         if files:
             advice = "Name a snapshot or an ID (in the playbooks restore and rebuild: holdfast_restore_from)"

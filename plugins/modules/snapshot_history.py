@@ -63,6 +63,12 @@ stored:
   type: int
   sample: 1767232800
   version_added: 0.8.0
+newest:
+  description: Private. The C(file) and C(target) of that snapshot, and the Unix time when the last one was C(begun).
+  returned: if the cluster has a record
+  type: dict
+  sample: {}
+  version_added: 0.10.0
 """
 
 import dataclasses
@@ -89,7 +95,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     if changed and not module.check_mode:
         updated = dataclasses.replace(stored, lineage=" ".join(lineage))
         leader.put(record.PATH, dataclasses.asdict(updated))
-    return {"changed": changed, "has_record": True, "lineage": list(lineage), "stored": stored.stored}
+    newest = {"begun": stored.begun, "file": stored.file, "target": stored.target}
+    return {"changed": changed, "has_record": True, "lineage": list(lineage), "stored": stored.stored, "newest": newest}
 
 
 def main() -> None:

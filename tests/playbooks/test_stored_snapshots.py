@@ -198,7 +198,7 @@ def test_a_lost_cluster_is_rebuilt_from_s3(program: str, seal: object, archive: 
 
 
 @pytest.mark.gate
-def test_a_rebuild_takes_the_recovered_side_although_the_old_side_goes_on(
+def test_a_rebuild_lists_both_sides_and_takes_the_named_one(
     built_cluster: LocalCluster, tmp_path: pathlib.Path
 ) -> None:
     """The host scenario `quorum` does this with the timers."""
@@ -231,12 +231,12 @@ def test_a_rebuild_takes_the_recovered_side_although_the_old_side_goes_on(
     for name in ("n1", "n2"):
         cluster.stop(name)
     cluster.use_hosts("n3")
-    said = " ".join(
-        cluster.play("rebuild", "-e", f"holdfast_confirm=local holdfast_snapshot_dir={target}").output.split()
-    )
+    rebuild = ("rebuild", "-e", f"holdfast_confirm=local holdfast_snapshot_dir={target}")
+    refusal = " ".join(cluster.play(*rebuild, fails=True).output.split())
+    assert re.search(rf"{re.escape(recovered)} of .* and {re.escape(of_old_side)} of [-: \d]+ UTC is newer", refusal)
+    said = " ".join(cluster.play(*rebuild, "-e", f"holdfast_restore_from={recovered}").output.split())
     rebuilt = Leader(cluster, keys, "n3")
     assert read(rebuilt) == "recovered"
-    assert re.search(rf"{re.escape(of_old_side)} of [-: \d]+ UTC is newer", said)
     assert "does not know the token" not in said
     assert "the valid ones from now on" not in said
     assert said.count("is healthy") == 1

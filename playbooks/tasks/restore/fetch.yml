@@ -2,6 +2,15 @@
 ---
 # Brings the snapshot holdfast_restore_from to the controller. A host downloads it, because the controller may not reach
 # the target.
+- name: Look for the scheduled snapshots
+  ansible.builtin.import_tasks: ../list_snapshots.yml
+
+- name: Choose the host that has the snapshot
+  holdfast.raft.cluster_plan:
+    step: find_holder
+    result: "{{ _hf_listed }}"
+  register: _hf_holder
+
 - name: Fetch the stored snapshot
   holdfast.raft.snapshot_fetch:
     cluster_name: "{{ holdfast_plan.name }}"
@@ -10,8 +19,9 @@
     cluster_id: "{{ holdfast_plan.source.cluster_id }}"
     lineage: "{{ holdfast_plan.source.lineage }}"
     rebuilt: "{{ holdfast_plan.source.rebuilt }}"
-  delegate_to: "{{ holdfast_plan.source.host }}"
-  become: "{{ holdfast_plan.members[holdfast_plan.source.host].become }}"
+    elsewhere: "{{ _hf_holder.elsewhere }}"
+  delegate_to: "{{ _hf_holder.host | default(inventory_hostname) }}"
+  become: "{{ holdfast_plan.members[_hf_holder.host].become }}"
   register: _hf_fetched
 
 - name: Show the chosen snapshot

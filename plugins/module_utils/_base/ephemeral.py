@@ -159,6 +159,11 @@ def _is_declared_persistent(real_path: str) -> bool:
     return _below_any(real_path, os.environ.get(PERSISTENT, "").split(os.pathsep))
 
 
+def file_system_of(path: str) -> str:
+    """Return the type of the file system that holds `path`, or "" if that is unknown."""
+    return _mount_of(os.path.realpath(path), _parse_mounts(_read_mount_table())).file_system
+
+
 def _read_mount_table() -> str:
     try:
         with open(MOUNT_TABLE, encoding="utf-8", errors="surrogateescape") as stream:

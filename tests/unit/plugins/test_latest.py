@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import random
+import re
 import subprocess
 
 import pytest
@@ -121,12 +122,18 @@ def forget_lineage(world):
     path.write_text(json.dumps(fields))
 
 
-@pytest.mark.parametrize("copy_stores_last", [False, True])
-def test_a_rebuild_after_a_rehearsal_names_both_files_and_the_command(world, copy_stores_last):
+def test_a_rebuild_lists_a_rehearsal_and_a_newer_snapshot_and_stops(world):
     copy = world.rehearse()
-    if copy_stores_last:
-        copy.snapshots = world.live.snapshots
-        world.snapshot(copy)
+    assert world.latest_for_running_cluster()[0] == world.live.newest
+    file, refusal = world.latest_for_rebuild()
+    assert file == ""
+    assert re.search(f"{copy.newest} of .* a rehearsal, and {world.live.newest} of .* is newer", refusal)
+
+
+def test_a_rebuild_names_a_side_that_went_on_for_a_while_and_the_command(world):
+    copy = world.rehearse()
+    copy.snapshots = world.live.snapshots
+    world.snapshot(copy)
     assert world.latest_for_running_cluster()[0] == world.live.newest
     file, warning = world.latest_for_rebuild()
     assert file == copy.newest
@@ -156,17 +163,28 @@ def test_a_newer_file_without_a_record_is_refused(world):
     copy = world.rehearse()
     world.copy_snapshots()
     file, refusal = world.latest_for_rebuild()
-    assert (file, f"{world.live.newest} is newer than {copy.newest}" in refusal) == ("", True)
+    assert file == ""
+    assert re.search(f"{copy.newest} of .* and {world.live.newest} of .* is newer", refusal)
 
 
-@pytest.mark.parametrize("lost", [["controller"], ["job"], ["controller", "job"]])
+def test_a_cluster_whose_history_nothing_tells_is_refused_while_the_old_side_is_newer(scheduled):
+    scheduled.recover()
+    scheduled.live.may_read_record = False
+    scheduled.lose_controller()
+    scheduled.live.snapshots = scheduled.new_directory()
+    scheduled.lose_job()
+    file, refusal = scheduled.latest_for_running_cluster()
+    assert (file, f"ambiguous: {scheduled.live.newest} of" in refusal) == ("", True)
+
+
+@pytest.mark.parametrize("lost", ["controller", "job"])
 def test_an_unreadable_record_is_not_the_original_history(scheduled, lost):
     scheduled.recover()
     scheduled.live.may_read_record = False
-    if "controller" in lost:
+    if lost == "controller":
         scheduled.lose_controller()
         scheduled.live.snapshots = scheduled.new_directory()
-    if "job" in lost:
+    if lost == "job":
         scheduled.live.site.state = scheduled.new_directory() / "prod"
     for _restore in range(2):
         assert scheduled.latest_for_running_cluster()[0] == scheduled.live.newest

@@ -78,6 +78,15 @@ class Schedule:
         return self.to if self.to.startswith("/") else ""
 
     @property
+    def host_directory(self) -> str:
+        """Return the target's directory on a host, also if it is written as a local remote, or else an empty string."""
+        if self.directory:
+            return self.directory
+        remote, separator, path = self.to.partition(":/")
+        is_local = remote == ":local" or self.environment.get(f"RCLONE_CONFIG_{remote.upper()}_TYPE") == "local"
+        return f"/{path}" if is_local and separator else ""
+
+    @property
     def tick(self) -> int:
         """Return the seconds between two checks of whether a snapshot is due."""
         return max(2, min(LONGEST_TICK_S, self.every // 6))

@@ -30,6 +30,7 @@ import typing as t
 
 from ..._base.errors import ArchiveError, RaftError, Refused
 from ..._base.products import KINDS
+from ..._cluster.backup.elsewhere import Elsewhere
 from ..._cluster.backup.names import SnapshotName
 from ..._cluster.backup.schedule import Schedule
 from ..._cluster.snapshot import archive, compatibility
@@ -127,6 +128,7 @@ class Drill:
             time.time(),
             order.before,
             lineage,
+            Elsewhere(**order.elsewhere),
         )
         report.file = selection.name.file
         report.warnings = selection.warnings

@@ -13,6 +13,7 @@ import typing as t
 
 from ..._base.errors import RaftError, Refused
 from ..._cluster.backup import choice, history, names
+from ..._cluster.backup.elsewhere import Elsewhere
 from ..._cluster.backup.names import SnapshotName
 from ..._cluster.backup.record import OVERDUE_INTERVALS
 from .report import duration
@@ -44,20 +45,25 @@ class Selection(t.NamedTuple):
         now: float,
         before: int = 0,
         lineage: history.Lineage | None = None,
+        elsewhere: Elsewhere | None = None,
     ) -> Selection:
-        """Choose among `files`, which maps names to sizes.
+        """Choose among `files`, which maps names to sizes, and those `elsewhere`.
 
         Unless `wanted` says otherwise, take the running cluster's newest.
 
         With `before`, take the newest from before that Unix time. Raise RaftError if there is no such snapshot, or
         several clusters come into question.
         """
+        elsewhere = elsewhere or Elsewhere()
+        own_files, files = files, elsewhere.with_files(files)
         is_latest = wanted in ("", choice.LATEST)
         stored = names.complete(files, cluster, now)
         try:
             default = running or choice.LATEST
             request = default if is_latest else wanted
+            elsewhere.check_any_was_found(files)
             name = choice.choose(files, cluster, request, now, running, lineage=lineage)
+            elsewhere.check_newest(name, files, now, request)
         except Refused as exc:
             advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
@@ -71,6 +77,10 @@ class Selection(t.NamedTuple):
             if oldest.time >= before:
                 raise RaftError(f"{place} has no snapshot from before that time. The oldest is {oldest.file}")
             name = next(snapshot for snapshot in newest_first if snapshot.time < before)
+        try:
+            elsewhere.check_is_here(name, own_files)
+        except Refused as exc:
+            raise RaftError(f"in {place}, {exc}. Name it in {VARIABLE}, and leave out holdfast_drill_host") from None
         older = [snapshot.file for snapshot in newest_first if snapshot.time < name.time]
         newest_of_others = {}
         if is_latest:

@@ -72,7 +72,7 @@ class Target:
     def __init__(self, schedule: Schedule) -> None:
         self.place = schedule.to
         self._environment = schedule.environment
-        self._directory = _directory_of(schedule)
+        self._directory = schedule.host_directory
 
     def files(self) -> dict[str, int]:
         """Return the size of each file by its name. A directory that does not exist yet is empty.
@@ -95,7 +95,7 @@ class Target:
             raise RaftError(
                 f"rclone's list of {self.place} cannot be read; check the RCLONE_ variables in environment"
             ) from None
-        return {name: size for name, size in sizes.items() if size or not name.endswith(CHECKSUM)}
+        return without_empty_checksums(sizes)
 
     def upload(self, path: str, name: str, sha256: str) -> None:
         """Store the local file `path`, read it back, and raise ArchiveError unless it has the hash `sha256`."""
@@ -224,13 +224,8 @@ class Target:
         return " ".join(last.split())[:400] or "it gave no reason"
 
 
-def _directory_of(schedule: Schedule) -> str:
-    """Return the target's directory on this host, also if it is written as a local remote, or else an empty string."""
-    if schedule.directory:
-        return schedule.directory
-    remote, separator, path = schedule.to.partition(":/")
-    is_local = remote == ":local" or schedule.environment.get(f"RCLONE_CONFIG_{remote.upper()}_TYPE") == "local"
-    return f"/{path}" if is_local and separator else ""
+def without_empty_checksums(sizes: t.Mapping[str, int]) -> dict[str, int]:
+    return {name: size for name, size in sizes.items() if size or not name.endswith(CHECKSUM)}
 
 
 def _job_account() -> pwd.struct_passwd | None:

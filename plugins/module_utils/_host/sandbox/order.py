@@ -27,6 +27,7 @@ class Order:
     - `snapshot`: the name of that file, or else what to choose at the target, as for `choice.choose`.
     - `before`: if it is not 0, only snapshots from before this Unix time are chosen.
     - `running`: the ID of the running cluster, if it is known. `lineage`: its history, from `history.to_option`.
+    - `elsewhere`: the fields of the `Elsewhere` with the snapshots that this host may not see.
     - `package`: the name of the release file or holdfast archive to rehearse an upgrade with, or an empty string.
     - `accepts_differences`: whether objects that stop working or grant more in that version are only warnings.
     - `accepts_possible`: the same, but only for differences that depend on what clients send.
@@ -53,6 +54,7 @@ class Order:
     before: int = 0
     running: str = ""
     lineage: str = ""
+    elsewhere: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
     package: str = ""
     accepts_differences: bool = False
     accepts_possible: bool = False

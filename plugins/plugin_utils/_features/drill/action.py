@@ -76,6 +76,7 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             timeout=options["timeout"],
             running=options["cluster_id"],
             lineage=options["lineage"],
+            elsewhere=options["elsewhere"],
             package=os.path.basename(package),
             accepts_possible=bool(package) and overrides.POSSIBLE_DIFFERENCES.name in overridden_checks(variables),
             accepts_differences=bool(package) and overrides.DIFFERENCES.name in overridden_checks(variables),

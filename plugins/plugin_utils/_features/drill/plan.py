@@ -7,10 +7,12 @@
 from __future__ import annotations
 
 from ..._plan.plan import Options, Plan
+from ..snapshot.holders import Listing
 
 
 class DrillPlan(Plan, total=False):
     inspecting: list[str]  # the hosts among which one is chosen for the drill
+    listing: Listing  # the hosts that list their directory of scheduled snapshots
     no_drill: str  # the reason why a workflow goes on without a drill
     drilling: str  # the host that opens the snapshot
     drill: Options  # the options of raft_drill that hold no secret

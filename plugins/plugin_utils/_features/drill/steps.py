@@ -6,16 +6,20 @@
 
 from __future__ import annotations
 
+import time
+import typing as t
+
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history
+from ....module_utils._features.drill.selection import Selection
 from ..._actions.release.download import is_download
 from ..._plan.inventory.values import RunVariables, absolute
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import Options, Plan
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
-from ..snapshot import histories
+from ..snapshot import histories, holders
 from .plan import DrillPlan
 
 
@@ -26,7 +30,7 @@ def read_drill(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> DrillP
     """
     reason = _obstacle(inputs, verdict="No drill is possible", verb="Test")
     if not reason:
-        return {"no_drill": "", "inspecting": _candidates(inputs)}
+        return {"no_drill": "", **_search(inputs)}
     if inputs.variables.text("holdfast_result_snapshot"):
         return {"no_drill": reason}
     raise RaftError(reason)
@@ -36,17 +40,17 @@ def read_recovery(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Dri
     """List the hosts that could open a snapshot. Raise RaftError if this kind of cluster does not allow that."""
     if reason := _obstacle(inputs, verdict="No snapshot can be opened", verb="Use"):
         raise RaftError(reason)
-    return {"inspecting": _candidates(inputs)}
+    return _search(inputs)
 
 
 def plan_drill(inputs: RunInputs, run_module: RunModule, plan: DrillPlan) -> DrillPlan:
     """Plan the drill. In an AWX workflow, it tries the snapshot that an earlier job has saved."""
-    return _plan_sandbox(inputs, run_module, plan, inputs.variables.path("holdfast_result_snapshot"))
+    return plan_sandbox(inputs, run_module, plan, inputs.variables.path("holdfast_result_snapshot"))
 
 
-def plan_recovery(inputs: RunInputs, run_module: RunModule, plan: DrillPlan) -> DrillPlan:
-    """Plan the recovery of items. A snapshot that the workflow has just saved would lack a deleted secret."""
-    return _plan_sandbox(inputs, run_module, plan, workflow_snapshot="")
+def _search(inputs: RunInputs) -> DrillPlan:
+    """Return the plan entries for the search for a host."""
+    return {"inspecting": _candidates(inputs), "listing": holders.listing(inputs, not snapshot_given(inputs))}
 
 
 def _candidates(inputs: RunInputs) -> list[str]:
@@ -67,7 +71,9 @@ def _obstacle(inputs: RunInputs, verdict: str, verb: str) -> str:
     return ""
 
 
-def _plan_sandbox(inputs: RunInputs, run_module: RunModule, plan: DrillPlan, workflow_snapshot: str) -> DrillPlan:
+def plan_sandbox(
+    inputs: RunInputs, run_module: RunModule, plan: DrillPlan, workflow_snapshot: str, before: int = 0
+) -> DrillPlan:
     """Choose the host, and the options of raft_drill that hold no secret.
 
     The cluster need not respond, and no token is needed.
@@ -79,12 +85,20 @@ def _plan_sandbox(inputs: RunInputs, run_module: RunModule, plan: DrillPlan, wor
     if not usable:
         reasons = "; ".join(f"{host}: {error}" for host, error in errors.items())
         raise RaftError(f"no host can run the drill: {reasons}")
-    host = min(usable, key=lambda name: _rank(nodes.get(name)))
+    usable.sort(key=lambda name: _rank(nodes.get(name)))
     cluster_ids = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
     cluster_id = cluster_ids.pop() if len(cluster_ids) == 1 else ""
-    # Reading the cluster's record would need a token. The host's snapshot job remembers the same.
+    # The cluster's record needs a token. The host's snapshot job remembers the same history.
     lineage = histories.find(inputs, list(nodes.values()), in_cluster=None).known if cluster_id else None
-    running = {"cluster_id": cluster_id, "lineage": history.to_option(lineage)}
+
+    def choose(files: t.Mapping[str, int]) -> str:
+        wanted = inputs.variables.text("holdfast_drill_from")
+        return Selection.of(files, "", inputs.name, wanted, cluster_id, time.time(), before, lineage).name.file
+
+    uses_target = inputs.schedule is not None and not snapshot_given(inputs)
+    has_leader = any(node["is_leader"] for node in nodes.values())
+    host, elsewhere = holders.find(inputs, run_module, usable, choose, reads_record=uses_target and has_leader)
+    running = {"cluster_id": cluster_id, "lineage": history.to_option(lineage), "elsewhere": elsewhere}
     return {"drilling": host, "drill": {**running, **_options(inputs, host, workflow_snapshot)}}
 
 

@@ -12,6 +12,7 @@ from ..._plan.cluster_settings import check_one_cluster
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..restore.playbooks import RESTORE
+from ..restore.steps import find_holder
 from ..servers.playbooks import BUILD, BUILD_RULES
 from ..status.playbooks import STATUS
 from . import steps
@@ -26,6 +27,7 @@ REBUILD = Playbook[RunInputs](
     policies=("members", "status"),
     steps={
         "plan": Step(steps.choose_snapshot, Stage.PLAN),
+        "find_holder": Step(find_holder),
         "plan_phases": Step(steps.plan_phases, Stage.REVISE),
         "check_empty": Step(steps.check_empty),
         "start_history": Step(steps.start_history),

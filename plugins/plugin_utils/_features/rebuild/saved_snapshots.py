@@ -45,6 +45,22 @@ def passed_over(inputs: RunInputs, chosen_path: str) -> dict[str, str]:
     return {f"{directory}/{file}": note for file, note in notes.items()}
 
 
+def check_none_is_newer(inputs: RunInputs, chosen_path: str) -> None:
+    """Raise RaftError if the controller has a newer snapshot of the cluster than the one from the schedule's target."""
+    chosen = SnapshotName.parse(os.path.basename(chosen_path))
+    is_named = validation.snapshot_given(inputs) or choice.names_history(inputs.variables.text("holdfast_restore_from"))
+    if not chosen or is_named:
+        return
+    directory, cluster = histories.location(inputs)
+    saved = names.complete(_files(directory), cluster, time.time())
+    newer = [name.file for name in saved if name.cluster_id == chosen.cluster_id and name.time > chosen.time]
+    if newer:
+        raise RaftError(
+            f"The target of the schedule has {chosen.file}, and this controller has the newer {newer[-1]}. Nothing was "
+            f"changed. Set holdfast_snapshot_file={directory}/{newer[-1]}, or holdfast_restore_from={chosen.file}"
+        )
+
+
 def warnings(inputs: RunInputs, chosen_path: str, except_paths: t.Collection[str]) -> list[str]:
     """Name the controller's snapshots that are newer than the chosen one, unless the operator has named that."""
     chosen = SnapshotName.parse(os.path.basename(chosen_path))

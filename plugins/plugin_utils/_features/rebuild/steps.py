@@ -25,7 +25,7 @@ from ..._plan.run_inputs import RunInputs
 from ..restore import alternatives
 from ..restore.rules import check_snapshot_file
 from ..restore.standbys import keeps_cluster_keys
-from ..snapshot import histories
+from ..snapshot import histories, holders
 from ..status import leaders
 from . import old_servers, saved_snapshots
 from .plan import RebuildPlan
@@ -90,9 +90,10 @@ def choose_snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Re
         path = saved_snapshots.choose(inputs, wanted)
     return {
         "restored_file": path,
+        "listing": holders.listing(inputs, uses_target=not path),
         "source": {
             "snapshot": "" if path else wanted,
-            "host": inputs.wanted[0],
+            "hosts": inputs.wanted,
             "cluster_id": "",
             "lineage": "",
             "rebuilt": False,
@@ -141,9 +142,11 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
         raise RaftError(f"{error}. Nothing was changed")
 
     passed_over = inputs.result.get("passed_over") or saved_snapshots.passed_over(inputs, path)
-    histories.note_origin(inputs, path)
     files = _Files.of(inputs)
     phases = _remaining_phases(inputs, run_module)
+    if "restore" in phases:
+        saved_snapshots.check_none_is_newer(inputs, path)
+    histories.note_origin(inputs, path)
     if "restore" in phases:
         verb = "would get" if inputs.check_mode else "gets"
         summary = f"the saved keys fit, and {inputs.name} {verb} the data of {os.path.basename(path)}"

@@ -12,7 +12,7 @@ from ..._plan.run_inputs import RunInputs
 from ..drill import steps as drill
 from ..drill.playbooks import DRILL
 from ..drill.rules import check_drill
-from . import changes, rules
+from . import changes, rules, steps
 
 RECOVER_SECRETS = Playbook[RunInputs](
     "recover_secrets",
@@ -26,7 +26,7 @@ RECOVER_SECRETS = Playbook[RunInputs](
     ),
     includes=(DRILL,),
     rules=(rules.check_items, check_drill, validation.check_schedule),
-    steps={"read": Step(drill.read_recovery, Stage.READ), "plan": Step(drill.plan_recovery, Stage.PLAN)},
+    steps={"read": Step(drill.read_recovery, Stage.READ), "plan": Step(steps.plan_recovery, Stage.PLAN)},
     sends_secrets=False,
     changes=changes.of_secret_recovery,
 )

@@ -184,6 +184,7 @@ class Opener:
                 timeout=options["timeout"],
                 running=options["cluster_id"],
                 lineage=options["lineage"],
+                elsewhere=options["elsewhere"],
                 schedule=dataclasses.asdict(Schedule.parse(options["schedule"])) if options["schedule"] else None,
                 seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
                 inside="_features.recover_secrets.extract",

@@ -10,10 +10,11 @@ import typing as t
 
 from ..._plan.plan import Options
 from ..servers.plan import JoinPlan
+from ..snapshot.holders import Listing
 
 
 class SnapshotSource(t.TypedDict):
-    """The options of snapshot_fetch for a restore, and the host that runs it.
+    """The options of snapshot_fetch for a restore, and the hosts that could run it.
 
     `snapshot` is empty if the file is on the controller.
     """
@@ -22,11 +23,12 @@ class SnapshotSource(t.TypedDict):
     cluster_id: str  # the ID of the running cluster, or empty if there is none
     lineage: str  # its history of snapshots, with that history's ancestors
     rebuilt: bool  # The running cluster rejects the given keys, so `latest` means its predecessor's snapshot.
-    host: str  # the host that downloads it
+    hosts: list[str]  # the hosts that could download it, the most suitable first
 
 
 class RestorePlan(JoinPlan, total=False):
     source: SnapshotSource  # the stored snapshot to fetch
+    listing: Listing  # the hosts that list their directory of scheduled snapshots
     resumed: bool  # An interrupted run continues.
     snapshots: str  # the controller's directory of snapshots, which gets the backup
     directories: list[str]  # the directories that the run needs on the controller

@@ -44,6 +44,7 @@ RESTORE = Playbook[RunInputs](
     policies=("restore",),
     steps={
         "plan": Step(steps.plan_start, Stage.PLAN),
+        "find_holder": Step(steps.find_holder),
         "plan_repair": Step(steps.plan_repair, Stage.REVISE),
         "plan_report": Step(steps.plan_report, Stage.REVISE),
         "report_restore": Step(steps.report_restore),

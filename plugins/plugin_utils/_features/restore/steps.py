@@ -16,7 +16,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.secret_files import same_content
-from ....module_utils._cluster.backup.choice import LATEST
+from ....module_utils._cluster.backup import choice, history
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
 from ....module_utils._cluster.models import NON_VOTER, VOTER
 from ....module_utils._cluster.snapshot.saving import describe_backups
@@ -28,7 +28,7 @@ from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..servers import failure
-from ..snapshot import histories
+from ..snapshot import histories, holders
 from ..status import leaders
 from . import attempts
 from .plan import RestorePlan, SnapshotSource
@@ -89,6 +89,7 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
     return {
         "api": api,
         "source": source,
+        "listing": holders.listing(inputs, uses_target=bool(source.get("snapshot"))),
         "roles_before": plan["roles_before"] if "roles_before" in plan else _replaced_roles(info),
         "checks_standbys": bool(leader) and _is_openbao(info) and not inputs.in_database,
         "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
@@ -154,17 +155,32 @@ def _source(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, token: 
             if member.url == node["url"] and host in inputs.play_hosts:
                 hosts.append(host)
     rebuilt = False
-    if snapshot == LATEST and snapshot_keys:
+    if snapshot == choice.LATEST and snapshot_keys:
         rebuilt = _rejects_keys(inputs, run_module, snapshot_keys, token)
     leader_first = nodes[::-1]
     lineage = "" if inputs.old_group else histories.current(inputs, run_module, leader_first).option
     return {
         "snapshot": snapshot,
-        "host": [*hosts, *inputs.play_hosts][0],
+        "hosts": list(dict.fromkeys([*hosts, *inputs.play_hosts])),
         "cluster_id": cluster_id_of(leader_first),
         "lineage": lineage,
         "rebuilt": rebuilt,
     }
+
+
+def find_holder(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> ModuleResult:
+    """Return the host that downloads the stored snapshot, and what it cannot know of the others."""
+    source = plan["source"]
+
+    def choose(files: t.Mapping[str, int]) -> str:
+        lineage = history.from_option(source["lineage"])
+        running = source["cluster_id"]
+        return choice.choose(
+            files, inputs.name, source["snapshot"], time.time(), running, source["rebuilt"], lineage
+        ).file
+
+    holder = holders.find(inputs, run_module, source["hosts"], choose, reads_record=bool(source["cluster_id"]))
+    return {"host": holder.host, "elsewhere": holder.elsewhere}
 
 
 def _rejects_keys(inputs: RunInputs, run_module: RunModule, shares_file: str, token: Options) -> bool:

@@ -21,10 +21,13 @@ from ..._plan.run_inputs import RunInputs
 
 
 class Recorded(t.NamedTuple):
-    """The lineage in a cluster's record, and the Unix time of the newest snapshot that the record knows."""
+    """The lineage in a cluster's record, and those of its other fields that describe the newest snapshot."""
 
     lineage: Lineage
     stored: int = 0
+    begun: int = 0
+    file: str = ""
+    target: str = ""
 
 
 class Current(t.NamedTuple):
@@ -75,7 +78,9 @@ def running_cluster_id(run_module: RunModule) -> str:
 def recorded(run_module: RunModule) -> Recorded | None:
     """Return the history in the cluster's record, or None if there is none or it cannot be read."""
     result = run_module("snapshot_history", tolerate=True)
-    return Recorded(tuple(result["lineage"]), result.get("stored", 0)) if result.get("has_record") else None
+    if not result.get("has_record"):
+        return None
+    return Recorded(tuple(result["lineage"]), result.get("stored", 0), **result.get("newest", {}))
 
 
 def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[NodeStatus]) -> Current:

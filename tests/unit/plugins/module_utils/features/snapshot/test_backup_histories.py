@@ -60,8 +60,10 @@ class World:
         host.run(keep)
         return host.record.file
 
-    def choose(self, wanted="latest"):
-        return choice.choose(self.files, "prod", wanted, self.now).file
+    def choose(self, wanted="latest", running=None):
+        """Return the snapshot for a rebuild, or for the cluster of the host `running`."""
+        lineage = history.parse(running.record.lineage) if running else None
+        return choice.choose(self.files, "prod", wanted, self.now, ID if running else "", lineage=lineage).file
 
 
 @pytest.fixture
@@ -94,8 +96,12 @@ def test_neither_side_deletes_or_counts_the_files_of_the_other(world, old, keep)
     for _interval in range(3):
         newest_of_old = world.store(old, keep)
     assert of_recovered <= world.files
-    assert world.choose() == world.choose(ID) == world.choose(ID[:8]) == recovered.record.file
-    notes = choice.passed_over(world.files, SnapshotName.parse(world.choose()), world.now)
+    for wanted in ("latest", ID, ID[:8]):
+        assert world.choose(wanted, running=recovered) == recovered.record.file
+        with pytest.raises(Refused, match=f"{recovered.record.file} of .* and {newest_of_old} of .* is newer"):
+            world.choose(wanted)
+    assert world.choose(recovered.history) == recovered.record.file
+    notes = choice.passed_over(world.files, SnapshotName.parse(recovered.record.file), world.now)
     assert list(notes) == [newest_of_old]
     assert notes[newest_of_old].startswith(newest_of_old)
     assert world.choose(newest_of_old) == newest_of_old
@@ -132,9 +138,9 @@ def test_a_second_fork_follows_the_first_also_after_that_is_removed(world, old):
     child = world.recover(old)
     world.store(child)
     grandchild = world.recover(child)
-    newest = world.store(grandchild)
     of_child = world.store(child)
     world.store(old)
+    newest = world.store(grandchild)
     assert (world.choose(), world.choose(child.history)) == (newest, of_child)
     world.files -= {file for file in world.files if file.startswith(f"prod-0123abcd-{child.history}")}
     assert world.choose() == newest
@@ -207,8 +213,9 @@ def test_the_data_of_a_sibling_starts_a_child_of_both(world, old):
     west.answers[record.PATH] = east.answers[record.PATH]
     newest = world.store(west)
     assert history_of(newest) not in ("", east.history, west.history)
-    world.store(east)
     assert world.choose() == newest
+    world.store(east)
+    assert world.choose(running=west) == newest
     assert history_of(world.store(west)) == history_of(newest)
 
 
@@ -226,7 +233,7 @@ def test_a_search_goes_back_through_the_ancestors_but_not_along_the_old_side(wor
     world.store(old, keep=0)
     second = world.store(recovered, keep=0)
     of_old_side = world.store(old, keep=0)
-    selection = Selection.of(dict.fromkeys(world.files, 1), "there", "prod", "", ID, world.now)
+    selection = Selection.of(dict.fromkeys(world.files, 1), "there", "prod", "", ID, world.now, 0, (recovered.history,))
     assert (selection.name.file, selection.older) == (second, [first, before_fork])
     assert [warning.rpartition(" ")[2] for warning in selection.warnings] == [f"holdfast_drill_from={of_old_side}"]
 

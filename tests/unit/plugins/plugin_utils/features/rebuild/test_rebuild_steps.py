@@ -278,11 +278,12 @@ def test_the_backup_of_a_restore_and_files_with_other_names_are_only_named(rebui
         chosen(rebuild(holdfast_cluster_name="other"))
 
 
-def test_a_newer_snapshot_on_the_controller_is_named_beside_a_scheduled_one(rebuild):
-    fetched = {"path": "/tmp/holdfast-1a2b3c4d-20200101T120000Z.snap"}
-    run = rebuild(holdfast_snapshot_schedule={"to": "/a"}, result=fetched)
-    (warning,) = chosen(run)[1]
-    assert f"{NEWEST} is newer" in warning
+def test_a_newer_snapshot_on_the_controller_stops_a_rebuild_from_the_schedule(rebuild):
+    scheduled = "holdfast-1a2b3c4d-20200101T120000Z.snap"
+    variables = {"holdfast_snapshot_schedule": {"to": "/a"}, "result": {"path": f"/tmp/{scheduled}"}}
+    with expecting(f"holdfast_snapshot_file=.*/{NEWEST}, or holdfast_restore_from={scheduled}"):
+        chosen(rebuild(**variables))
+    assert chosen(rebuild(**variables, holdfast_restore_from=scheduled))[1] == []
 
 
 @pytest.mark.parametrize(
