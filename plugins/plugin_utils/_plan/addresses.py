@@ -160,7 +160,8 @@ def check_server_name(inputs: RunInputs) -> str:
     """Refuse a name from the environment that a new server's certificate would lack. It may be another cluster's."""
     name = server_name(inputs)
     variables = list(filter(inputs.environment.get, client_variables.names("TLS_SERVER_NAME")))
-    skips_verification = client_variables.means_skip(client_variables.value(inputs.environment, "SKIP_VERIFY"))
+    asks_to_skip = client_variables.means_skip(client_variables.value(inputs.environment, "SKIP_VERIFY"))
+    skips_verification = asks_to_skip and not inputs.paths.certificates.trusted
     if not variables or inputs.variables.text("holdfast_tls_server_name") or skips_verification:
         return ""
     for host, member in inputs.members.items():

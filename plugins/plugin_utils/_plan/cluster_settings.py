@@ -54,11 +54,6 @@ def disagreement(inputs: RunInputs) -> str:
     )
 
 
-def check_one_cluster(inputs: RunInputs) -> str:
-    """Refuse a group with several cluster names."""
-    return _describe_clusters(inputs)
-
-
 def _hosts_by_cluster(inputs: RunInputs) -> dict[str, list[str]]:
     default = inputs.name if NAME in inputs.import_names else SETTINGS[NAME].default
     return grouped((host, str(inputs.settings_of(host).get(NAME) or default)) for host in inputs.wanted)

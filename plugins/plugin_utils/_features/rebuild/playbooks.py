@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from ....module_utils._base import overrides
 from ..._plan import validation, written_paths
-from ..._plan.cluster_settings import check_one_cluster
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..restore.playbooks import RESTORE
@@ -22,7 +21,7 @@ REBUILD = Playbook[RunInputs](
     variables=("holdfast_snapshot_file", "holdfast_restore_from", "holdfast_take_over", "holdfast_confirm"),
     includes=(BUILD, RESTORE, STATUS),
     overrides=(overrides.SNAPSHOT_SEAL,),
-    rules=(check_one_cluster, steps.check_rebuild, steps.check_source, *BUILD_RULES, validation.check_token_password),
+    rules=(steps.check_rebuild, steps.check_source, *BUILD_RULES, validation.check_token_password),
     has_limit_rule=True,
     policies=("members", "status"),
     steps={

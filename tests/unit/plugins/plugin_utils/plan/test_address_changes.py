@@ -120,7 +120,7 @@ STAGING = {"VAULT_TLS_SERVER_NAME": "staging.example.com"}
     [
         (STAGING, {}, {}, True),
         ({}, {}, {}, False),
-        ({**STAGING, "VAULT_SKIP_VERIFY": "1"}, {}, {}, False),
+        ({**STAGING, "VAULT_SKIP_VERIFY": "1"}, {}, {}, True),
         (STAGING, {"holdfast_pki_subject_alt_names": ["DNS:staging.example.com"]}, {}, False),
         (STAGING, {}, {"holdfast_tls_server_name": "n1"}, False),
         (STAGING, {}, {"holdfast_pki": False}, False),

@@ -108,5 +108,6 @@ def test_the_comparison_evaluates_nothing_again():
             reads.append(name)
             return super().get(name, default)
 
-    run_step(run_inputs(hosts={"n1": Counting(holdfast_token="one"), "n2": {"holdfast_token": "one"}}), "read", {}, Servers())
+    hosts = {"n1": Counting(holdfast_token="one"), "n2": {"holdfast_token": "one"}}
+    run_step(run_inputs(hosts=hosts), "read", {}, Servers())
     assert reads.count("holdfast_token") == 1
