@@ -533,12 +533,11 @@ data_dir_error:
   type: str
   sample: "holdfast_node_data_dir has changed: this server has its data in /var/lib/holdfast/default, …"
   version_added: 0.6.0
-standby_setting:
-  description: Private. The value of C(disable_standby_reads) that the server is to have, or an empty string for none.
-  returned: for OpenBao 2.5 or later, unless the server takes the value of its cluster
-  type: str
-  sample: "true"
-  version_added: 0.7.0
+gains_standby_default:
+  description: Private. Whether the server gets C(disable_standby_reads) by default, and has not had it so far.
+  returned: if O(state) is V(present), V(planned), V(configured) or V(restarted)
+  type: bool
+  sample: false
 joins_by_itself:
   description: Private. Whether the server has O(retry_join), with which it can fetch its data from a leader.
   returned: with RV(data_dir_error)

@@ -20,6 +20,7 @@ import requests
 import yaml
 from framework import ROOT
 from framework.intermediates import Issued
+from framework.products import IS_VAULT
 
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
@@ -44,6 +45,21 @@ def local(tmp_path: pathlib.Path, archive: str) -> t.Iterator[LocalCluster]:
 def install_release(cluster: LocalCluster) -> None:
     cluster.archive = ""
     cluster.variables["holdfast_release"] = str(release(PROGRAM, cluster.state))
+
+
+@pytest.mark.live
+@pytest.mark.skipif(not PROGRAM or IS_VAULT, reason="BAO_BIN names no OpenBao")
+def test_a_namespace_with_its_own_seal_holds_back_the_default_for_standby_reads(local: LocalCluster) -> None:
+    install_release(local)
+    local.use_hosts("n1")
+    local.play("build", "-e", json.dumps({"holdfast_node_settings": {"disable_standby_reads": False}}))
+    namespace = f"{local.url('n1')}/v1/sys/namespaces/team"
+    response = local.session().post(namespace, json={"seal": 'seal "shamir" {\nshares = 1\nthreshold = 1\n}'})
+    if not response.json()["data"].get("key_shares"):
+        pytest.skip("this version has no seals for namespaces")
+    process = local.pid("n1")
+    assert "Set disable_standby_reads" in " ".join(local.play("build", fails=True).output.split())
+    assert local.pid("n1") == process
 
 
 class Balancer(socketserver.ThreadingTCPServer):

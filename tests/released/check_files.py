@@ -17,7 +17,6 @@ import time
 import zipfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from pathlib import Path
 
 from check_data import run_check
@@ -126,8 +125,8 @@ def unfinished_migration(checkout: Path, folder: Path) -> Iterator[str]:
             yield "the old cluster runs"
 
 
-def installed(checkout: Path, folder: Path, has_setting: bool) -> Iterator[str]:
-    """Check that the role keeps the installation of a stopped OpenBao, and its disable_standby_reads."""
+def installed(checkout: Path, folder: Path) -> Iterator[str]:
+    """Check that the role keeps the installation of a stopped OpenBao, and sets disable_standby_reads."""
     replace_program(folder)
     program = folder / "holdfast/opt/current/bin/bao"
     installed_at = program.stat().st_mtime_ns
@@ -135,14 +134,16 @@ def installed(checkout: Path, folder: Path, has_setting: bool) -> Iterator[str]:
     (folder / "play.yml").write_text(json.dumps([{"hosts": "holdfast", "gather_facts": False, "roles": roles}]))
     # Another log level makes the role write the configuration again.
     variables = {"holdfast_node_state": "configured", "holdfast_node_log_level": "warn"}
+    for kind, name in (("ca", "ca.pem"), ("cert", "holdfast1.pem"), ("key", "holdfast1.key")):
+        variables[f"holdfast_node_tls_{kind}_src"] = str(folder / "holdfast/pki" / name)
     Controller(checkout, folder).play(str(folder / "play.yml"), **variables)
     if program.stat().st_mtime_ns != installed_at:
         yield "the role takes the installation for damaged"
     lines = (folder / "holdfast/etc/holdfast1/openbao.hcl").read_text().splitlines()
     if 'log_level = "warn"' not in lines:
         yield "the role does not write the configuration"
-    if ("disable_standby_reads = true" in lines) != has_setting:
-        yield "the role changes disable_standby_reads"
+    if "disable_standby_reads = true" not in lines:
+        yield "the role does not set disable_standby_reads"
 
 
 def replace_program(folder: Path) -> None:
@@ -163,8 +164,8 @@ def replace_program(folder: Path) -> None:
 
 CHECKS: dict[str, Callable[[Path, Path], Iterator[str]]] = {
     "adopted": adopted,
-    "installed": partial(installed, has_setting=True),
-    "installed-without-record": partial(installed, has_setting=False),
+    "installed": installed,
+    "installed-without-record": installed,
     "snapshot-job": snapshot_job,
     "unfinished-migration": unfinished_migration,
     "unfinished-restore": unfinished_restore,

@@ -432,7 +432,6 @@ def test_an_adoption_that_is_not_whole(pattern: str, old: str, new: str, fault: 
     ("name", "pattern", "old", "fault"),
     [
         ("installed", "*/opt/openbao-*/.record", "sha256", "the role takes the installation for damaged"),
-        ("installed", "*/etc/*/openbao.hcl", "disable_standby_reads = true", "the role changes disable_standby_reads"),
         (
             "installed-without-record",
             "*/opt/openbao-*/libexec/supervise.py",

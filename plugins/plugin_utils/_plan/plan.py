@@ -105,7 +105,6 @@ class Plan(t.TypedDict, total=False):
     waiting: list[str]  # the outdated servers whose restart is postponed
     returning: list[str]  # the sealed or stopped servers that may have missed a new data key
     new_members: list[str]  # the hosts that are no members yet, and that the run joins
-    standby_setting: str  # the value of disable_standby_reads for the servers that have none of their own yet
     rotating: list[str]  # the hosts that get a new static seal key
     leaving: list[str]  # the node IDs of the members to remove
     leaving_hosts: list[str]  # the hosts of those members

@@ -8,7 +8,7 @@ steps:
   - install: [vault1, vault2, vault3]
   - play: adopt
     variables: {holdfast_export_file: production.yml}
-    prints: standbys answer reads.* After the adoption, add `disable_standby_reads
+    prints: disable_standby_reads would change
   - shell: stat -c %a production.secrets.yml
     prints: ^600$
   - inventory: production.yml
@@ -17,6 +17,7 @@ steps:
     fails: FAILED!(?=.*\bui\b)(?=.*listener\.0\.0\.0\.0:8200\.tls_min_version)
   - unchanged: all
 
+  - variables: {holdfast_accept_differences: disable_standby_reads}
   - play: adopt
     variables: {holdfast_confirm: production}
     interrupted: true
@@ -29,8 +30,7 @@ steps:
   - adopted: 3
   - play: build
     changed: 0
-    prints: standbys answer reads
-  - shell: "! grep -r disable_standby_reads /etc"
+  - shell: grep -r "disable_standby_reads = true" /etc/openbao-managed
     host: all
 
   - play: adopt

@@ -10,6 +10,7 @@ steps:
   - play: adopt
     variables: {holdfast_export_file: production.yml}
   - inventory: production.yml
+  - variables: {holdfast_accept_differences: disable_standby_reads}
   - play: adopt
     variables: {holdfast_confirm: production}
     away: 1

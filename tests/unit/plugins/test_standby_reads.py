@@ -3,10 +3,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status import risks
 from ansible_collections.holdfast.raft.plugins.modules import raft_info
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.evidence import gather
@@ -44,7 +46,7 @@ def written_values(host):
         ("2.4.4", {}, []),
         ("2.6.2", {"settings": {SETTING: False}}, ["false"]),
         ("2.6.2", {"settings": {SETTING.upper(): "false"}}, ['"false"']),
-        ("2.6.2", {"settings": {SETTING: None}}, []),
+        ("2.6.2", {"settings": {SETTING: None}}, ["true"]),
         ("2.6.2", {"hcl": f"{SETTING} = false"}, ["false"]),
         ("2.6.2", {"hcl": f"# {SETTING} = false"}, ["true"]),
     ],
@@ -57,31 +59,14 @@ def test_a_new_server_forwards_unless_the_user_chooses(host, version, options, e
     assert (again["changed"], again["restart"]) == (False, False)
 
 
-@pytest.mark.parametrize("value", ["", "true", "false"])
-def test_a_server_keeps_its_value(host, value):
+@pytest.mark.parametrize("value", [False, True])
+def test_a_server_keeps_only_the_value_of_its_inventory(host, value):
     inputs = release(host)
-    host.run(_given={**inputs, "standby_setting": value})
-    text = host.configuration.read_text()
-    assert written_values(host) == value.split()
-
-    for edited in (text, "", text[:90], re.sub(rf"{SETTING}.*", "", text)):
-        host.configuration.write_text(edited)
-        inspection = host.run("planned", _given=inputs)
-        assert (inspection["restart"], inspection["standby_setting"]) == (False, value)
-
-    host.configuration.write_text(text)
-    other_cluster_value = "" if value else "true"
-    host.run("restarted", _given={**release(host, "2.6.3"), "standby_setting": other_cluster_value})
-    assert written_values(host) == value.split()
-
-
-def test_a_choice_needs_a_restart_and_outlasts_its_variable(host):
-    inputs = release(host)
-    host.run(_given=inputs)
-    assert host.run(_given=inputs, settings={SETTING: False})["restart"]
-    host.run("restarted", _given=inputs, settings={SETTING: False})
-    assert not host.run(_given=inputs)["restart"]
-    assert written_values(host) == ["false"]
+    assert not host.run(_given=inputs, settings={SETTING: value})["gains_standby_default"]
+    inspection = host.run("planned", _given=inputs)
+    assert inspection["restart"] == inspection["gains_standby_default"] == (not value)
+    host.run("restarted", _given=inputs)
+    assert written_values(host) == ["true"]
 
 
 def test_standbys_still_forward_after_an_upgrade_from_2_4(host):
@@ -94,69 +79,60 @@ def test_standbys_still_forward_after_an_upgrade_from_2_4(host):
     assert written_values(host) == ["true"]
 
 
-def planned_value(member_values, servers, limit=()):
-    hosts = {name: {"_holdfast_node_seen": {"server": "OpenBao 2.6.2"}} for name in HOSTS}
-    for name, value in zip(HOSTS, member_values):
-        hosts[name]["_holdfast_node_seen"].update(has_data=True, standby_setting=value)
-    return step("build", "plan")(run_inputs(hosts=hosts, limit=limit), servers, {})["standby_setting"]
-
-
-@pytest.mark.parametrize(
-    ("member_values", "expected"),
-    [
-        ([], "true"),
-        (["true", "true"], "true"),
-        (["", ""], ""),
-        (["false", "false"], "false"),
-        (["true", ""], ""),
-        (["false", "true"], "true"),
-    ],
-)
-def test_a_new_member_follows_the_others(member_values, expected):
-    servers = Servers(raft_preflight={**JUDGED, "initialized": bool(member_values)})
-    assert planned_value(member_values, servers) == expected
-
-
 def read_info(lab, standby_reads):
     """Return what raft_info reports without a token."""
     lab.cluster(*HOSTS).standby_reads = standby_reads
     return run_module(raft_info.main, {"url": [lab.nodes[name].url for name in HOSTS], "validate_certs": False})
 
 
-@pytest.mark.parametrize(("standby_reads", "expected"), [(True, ""), (False, "true")])
-def test_the_standbys_are_asked_if_a_limit_leaves_out_their_hosts(lab, standby_reads, expected):
-    servers = Servers(raft_preflight=JUDGED, raft_info=read_info(lab, standby_reads))
-    assert planned_value([], servers, limit=["n3"]) == expected
+@pytest.mark.parametrize("playbook", ["build", "upgrade", "rolling_restart"])
+@pytest.mark.parametrize(
+    ("inspection", "standby_reads", "seals", "error"),
+    [
+        ({}, True, {}, ""),
+        ({}, True, {"own_seals": {"team/": False}}, "seal of its own in the namespace team/"),
+        ({}, False, {"own_seals": {"team/": True}}, "seal of its own in the namespace team/"),
+        ({}, True, {"has_all_seals": False}, "could not read"),
+        ({}, True, {"view": None}, "could not read"),
+        ({"gains_standby_default": False}, True, {"own_seals": {"team/": False}}, ""),
+        ({"has_data": False}, True, {"own_seals": {"team/": False}}, "seal of its own"),
+        ({"has_data": False}, False, {"own_seals": {"team/": False}}, ""),
+    ],
+)
+def test_the_operator_chooses_if_a_namespace_has_its_own_seal(lab, playbook, inspection, standby_reads, seals, error):
+    cluster = lab.cluster(*HOSTS)
+    cluster.standby_reads = standby_reads
+    info = run_module(raft_info.main, lab.params(cluster))
+    info["observed"].update(seals)
+    seen = {"server": "OpenBao 2.6.2", "has_data": True, "gains_standby_default": True, **inspection}
+    servers = Servers(raft_preflight={**JUDGED, "versions": ["2.6.2"]}, raft_info=info)
+    with pytest.raises(RaftError, match=error) if error else contextlib.nullcontext():
+        step(playbook, "plan")(run_inputs(playbook, hosts={"n3": {"_holdfast_node_seen": seen}}), servers, {})
 
 
-def remedies(lab, info, variables, **planned):
+def remedies(lab, info, variables):
     hosts = {name: {"holdfast_node_api_addr": lab.nodes[name].url, **variables} for name in HOSTS}
     run = run_inputs("status", hosts=hosts)
-    return [risk.remedy for risk in risks.standby_reads(gather(run, info, {**run.described(), **planned}))]
+    return [risk.remedy for risk in risks.standby_reads(gather(run, info, run.described()))]
 
 
 @pytest.mark.parametrize(
     ("variables", "remedy"),
     [
-        ({}, f"`{SETTING}: true` to holdfast_node_settings"),
-        ({"holdfast_node_settings": {SETTING: None}}, f"`{SETTING}: true` to holdfast_node_settings"),
-        ({"holdfast_node_settings": {SETTING: True}}, "build has restarted them"),
+        ({}, "Run the playbook build"),
+        ({"holdfast_node_settings": {SETTING: None}}, "Run the playbook build"),
+        ({"holdfast_node_settings": {SETTING: True}}, "Run the playbook build"),
         ({"holdfast_service": "openbao"}, f"`{SETTING} = true` to each server's configuration"),
         ({"holdfast_service": "openbao", "_hf_host": {"standby_setting": "true"}}, "several configuration files"),
         ({"holdfast_node_settings": {SETTING: False}}, ""),
         ({"holdfast_node_hcl": f'{SETTING} = "false"'}, ""),
-        ({"_holdfast_node_seen": {"standby_setting": "false"}}, ""),
+        ({"_hf_host": {"standby_setting": "false"}}, "Run the playbook build"),
         ({"holdfast_service": "openbao", "_hf_host": {"standby_setting": "false"}}, ""),
     ],
 )
 def test_one_warning_unless_the_user_has_accepted_the_risk(lab, variables, remedy):
     texts = remedies(lab, read_info(lab, standby_reads=True), variables)
     assert [remedy in text for text in texts] == ([True] if remedy else [])
-
-
-def test_no_warning_of_new_members_that_take_false_from_their_cluster(lab):
-    new_member = {"_holdfast_node_seen": {"has_data": False}}
-    assert remedies(lab, read_info(lab, standby_reads=True), new_member, standby_setting="false") == []
 
 
 def test_no_warning_if_the_standbys_forward(lab):

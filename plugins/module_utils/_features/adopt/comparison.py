@@ -12,7 +12,7 @@ import typing as t
 from ..._base import hcl
 from ..._base.hcl import means_true
 from ..._base.results import Difference
-from ..._host.configuration import known_settings
+from ..._host.configuration import known_settings, standby_reads
 from ..._host.configuration.diff import SECRET_NAME, has_secret
 from . import unit
 from .setup import Block, Data, Setup, address_of, cluster_address_of
@@ -63,6 +63,7 @@ def _settings(setup: Setup) -> dict[str, _Setting]:
         "cluster_addr": str(setup.settings.get("cluster_addr") or "").rpartition("://")[2].rstrip("/"),
         "cluster_name": setup.settings.get("cluster_name") or "",
         "disable_mlock": not setup.locks_memory,
+        standby_reads.SETTING: means_true(setup.settings.get(standby_reads.SETTING)),
         "log_format": setup.log_format,
         "log_level": setup.log_level,
     }

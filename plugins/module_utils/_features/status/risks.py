@@ -381,15 +381,13 @@ def standby_reads(evidence: Evidence) -> t.Iterator[Diagnosis]:
     values = {settings_by_url.get(url, default) for url in reading_urls} - {"false"}
     if not values:
         return
-    if values == {"true"} and evidence.managed:
-        remedy = "disable_standby_reads is set, and takes effect when the playbook build has restarted them"
+    if evidence.managed:
+        remedy = "Run the playbook build, which restarts them with disable_standby_reads. `false` accepts the risk"
     elif values == {"true"}:
         remedy = (
             "Restart them with `disable_standby_reads = true`. OpenBao 2.5 and 2.6 ignore it if a server has several "
             "configuration files"
         )
-    elif evidence.managed:
-        remedy = "Add `disable_standby_reads: true` to holdfast_node_settings, and run build. `false` accepts the risk"
     else:
         remedy = (
             "Add `disable_standby_reads = true` to each server's configuration, and restart it. `false` accepts the "

@@ -10,7 +10,6 @@ import hashlib
 import json
 import typing as t
 
-from .. import facts
 from ..configuration import config, rendering, standby_reads, unit_file
 from ..service.managers import Start
 from .instance import Instance
@@ -19,41 +18,25 @@ from .instance import Instance
 class Wanted(t.NamedTuple):
     """The parameters with which a server should be started, and the desired content of its files by path.
 
-    These are the configuration, the environment file and, with systemd, the unit. `standby_setting` is the server's own
-    value of disable_standby_reads, or None if it has none yet.
+    These are the configuration, the environment file and, with systemd, the unit. `has_standby_default` is true
+    if disable_standby_reads is set because the user has given no value.
     """
 
     start: Start
     texts: dict[str, str]
     digest_without_new_defaults: str
-    standby_setting: str | None = None
+    has_standby_default: bool
 
     @classmethod
-    def of(cls, instance: Instance, home: str, previous_version: str = "") -> Wanted:
-        """Render the files for the installation in `home`. `previous_version` is the one that has last run."""
+    def of(cls, instance: Instance, home: str) -> Wanted:
+        """Render the files for the installation in `home`."""
         options = instance.options
-        inputs = options["_given"]
-        if not standby_reads.is_supported(instance.kind, inputs["version"]):
-            return cls._render(instance, home)
-        explicit_value = standby_reads.explicit_value(options["settings"], options["hcl"] or "")
-        if explicit_value is not None:
-            return cls._render(instance, home)._replace(standby_setting=explicit_value)
-
-        candidates = {value: cls._render(instance, home, value) for value in ("", "true", "false")}
-        server = _describe_server(instance, candidates, previous_version)
-        own_value = standby_reads.own_value(server)
-        if own_value is not None:
-            return candidates[own_value]._replace(standby_setting=own_value)
-        # Only the playbooks know the other members.
-        default = "" if server.is_established else "true"
-        return candidates[inputs.get("standby_setting", default)]
-
-    @classmethod
-    def _render(cls, instance: Instance, home: str, standby_setting: str = "") -> Wanted:
-        options = instance.options
-        if standby_setting:
-            settings = {**options["settings"], standby_reads.SETTING: standby_setting == "true"}
-            options = {**options, "settings": settings}
+        has_standby_default = (
+            standby_reads.is_supported(instance.kind, options["_given"]["version"])
+            and standby_reads.explicit_value(options["settings"], options["hcl"] or "") is None
+        )
+        if has_standby_default:
+            options = {**options, "settings": {**options["settings"], standby_reads.SETTING: True}}
         paths = instance.paths
         package = options["_given"]
         variables = unit_file.variables(options)
@@ -86,7 +69,7 @@ class Wanted(t.NamedTuple):
         }
         if instance.systemd:
             texts[paths.unit_file] = unit(digest)
-        return cls(start, texts, sha256(unit_file.without_new_defaults(started_with)))
+        return cls(start, texts, sha256(unit_file.without_new_defaults(started_with)), has_standby_default)
 
     def needs_restart(self, running_digest: str, has_data: bool) -> bool:
         """Return whether a running server needs a restart to get these settings."""
@@ -94,28 +77,6 @@ class Wanted(t.NamedTuple):
             # Such a server ignores retry_join, so changed stanzas can wait for its next start.
             return digest_without_joins(running_digest) != digest_without_joins(self.start.digest)
         return running_digest != self.start.digest
-
-
-def _describe_server(
-    instance: Instance, candidates: t.Mapping[str, Wanted], previous_version: str
-) -> standby_reads.Server:
-    """Return the facts that decide about disable_standby_reads. `candidates` has the files for each of its values."""
-    configuration = instance.installed_configuration()
-    installed = standby_reads.configured_value(configuration.items)
-    is_intact = configuration.storage and not configuration.error
-    running_digest = instance.service.running()
-    last_start = running_digest or facts.text_of(instance.service.files[0])
-    started_with = None
-    for value, wanted in candidates.items():
-        if digest_without_joins(wanted.start.digest) in last_start:
-            started_with = value
-    was_openbao = previous_version.startswith(f"{instance.kind.word}-")
-    return standby_reads.Server(
-        installed=installed if installed or is_intact else None,
-        started_with=started_with,
-        is_established=running_digest is not None or facts.has_state(instance.paths.data),
-        gains_setting=was_openbao and not standby_reads.is_supported(instance.kind, previous_version),
-    )
 
 
 def digest_without_joins(digest: str) -> str:

@@ -13,10 +13,8 @@ import typing as t
 from ....module_utils._base import durable, versions
 from ....module_utils._base.ephemeral import in_execution_environment
 from ....module_utils._base.errors import NothingChanged, RaftError
-from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import Adoption, ClusterInfo
 from ....module_utils._cluster import audit
-from ....module_utils._features.status import risks
 from ....module_utils._host.facts import text_of
 from ....module_utils._host.installation.release import Release
 from ..._actions.release import download
@@ -30,7 +28,6 @@ from ..._plan.plan import ModuleResult, Plan
 from ..._plan.repeated import REPEATED
 from ..._plan.run_inputs import RunInputs
 from ..servers.role import node_options
-from ..status.evidence import gather
 from . import adopted, carried, steps
 from .adopted import Values
 
@@ -75,7 +72,6 @@ def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mo
         lines.append(f"note: {os.path.basename(secrets_path)} is not encrypted. You can encrypt it with ansible-vault")
     lines += [f"WARNING: {obstacle}" for obstacle in obstacles]
     lines += [f"WARNING: {host}: {note}" for host, server in servers.items() for note in server.get("notes", ())]
-    lines += _standby_warnings(inputs, info)
     if any(_changes_directory(written[host], hosts[host], path) for host in hosts):
         lines.append("WARNING: its templates use inventory_dir. Move it beside the old inventory, or correct them")
     left_out = {name for host in hosts for name in carried.missing_names(written[host], hosts[host])}
@@ -89,15 +85,6 @@ def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mo
         template = command_line.template_name("adoption plan", inputs.variables)
         command = f"replace the repository's inventory with {path}, and launch {template}"
     return {"changed": changed, "summary": [*lines, "next:", command]}
-
-
-def _standby_warnings(inputs: RunInputs, info: ClusterInfo) -> list[str]:
-    """Return the warning of standbys that answer reads. Its remedy must wait, as an adoption keeps the settings."""
-    if not any(node.get("product") == OPENBAO.name for node in info["nodes"]):
-        return []
-    remedy = "After the adoption, add `disable_standby_reads: true` to holdfast_node_settings, and run build"
-    evidence = gather(inputs, info, inputs.described())
-    return [f"WARNING: {risk.cause}. {remedy}" for risk in risks.standby_reads(evidence)]
 
 
 def setting_errors(server: Variables, variables: Values) -> list[str]:

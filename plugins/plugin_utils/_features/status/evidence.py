@@ -89,7 +89,7 @@ def gather(
     expected = [_expected(inputs, member, with_reports or inputs.playbook.diagnoses) for member in members]
     expected = [_with_leader_needs(inputs, server) if server.host in successors else server for server in expected]
     if has_standby_reads:
-        expected = [_with_standby_setting(inputs, plan, server) for server in expected]
+        expected = [_with_standby_setting(inputs, server) for server in expected]
     return Evidence(observed, [nodes[member["url"]] for member in members], expected, controller)
 
 
@@ -110,24 +110,20 @@ def _with_leader_needs(inputs: RunInputs, server: Expected) -> Expected:
     return dataclasses.replace(server, report=report)
 
 
-def _with_standby_setting(inputs: RunInputs, plan: Plan, server: Expected) -> Expected:
-    return dataclasses.replace(server, standby_setting=standby_setting(inputs, plan, server.host))
+def _with_standby_setting(inputs: RunInputs, server: Expected) -> Expected:
+    return dataclasses.replace(server, standby_setting=standby_setting(inputs, server.host))
 
 
-def standby_setting(inputs: RunInputs, plan: Plan, host: str) -> str:
-    """Return the value of disable_standby_reads from the inventory, or else from the host."""
-    variables = RunVariables(inputs.hostvars[host])
-    value = None
-    with contextlib.suppress(AnsibleError):  # The settings may need a variable that this playbook lacks.
-        settings = variables.value("holdfast_node_settings")
-        if not isinstance(settings, t.Mapping):
-            settings = {}
-        value = standby_reads.explicit_value(settings, variables.text("holdfast_node_hcl"))
-    registered = inputs.registered(host)
-    value = value or registered.inspection.get("standby_setting") or registered.host_info.get("standby_setting")
-    if not value and registered.inspection and "standby_setting" not in registered.inspection:
-        value = plan.get("standby_setting")  # This run has given a new server the value of its cluster.
-    return value or ""
+def standby_setting(inputs: RunInputs, host: str) -> str:
+    """Return the value of disable_standby_reads that a managed server is to have, or else the one on the host."""
+    if not inputs.service_of(host):
+        variables = RunVariables(inputs.hostvars[host])
+        with contextlib.suppress(AnsibleError):  # The settings may need a variable that this playbook lacks.
+            settings = variables.value("holdfast_node_settings")
+            if not isinstance(settings, t.Mapping):
+                settings = {}
+            return standby_reads.explicit_value(settings, variables.text("holdfast_node_hcl")) or "true"
+    return inputs.registered(host).host_info.get("standby_setting", "")
 
 
 def _unfinished_restore(inputs: RunInputs, plan: Plan) -> str:

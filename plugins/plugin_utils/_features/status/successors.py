@@ -98,7 +98,7 @@ def _warn_of_namespaces(inputs: RunInputs, plan: Plan, evidence: Evidence) -> li
 
 def _will_forward(inputs: RunInputs, plan: Plan, server: ServerFacts) -> bool:
     """Return whether a standby forwards its reads when the leadership moves. It then has no key of a namespace."""
-    setting = standby_setting(inputs, plan, server.name)
+    setting = standby_setting(inputs, server.name)
     gets_setting = server.name in plan.get("restarting", ()) and not inputs.reboots
     if not server.unsealed or (gets_setting and setting):
         return setting == "true"

@@ -201,10 +201,6 @@ class NodeTask:
         # These two compare the node IDs themselves, and a recovery may set a host's data aside.
         if plan.get("playbook") in ("adopt", "recover_quorum"):
             controller_inputs["playbook_checks_id"] = True
-        if self._adoption:
-            controller_inputs["standby_setting"] = ""
-        elif "standby_setting" in plan:
-            controller_inputs["standby_setting"] = plan["standby_setting"]
         # If the inspection has shown that the archive is needed, the host is not asked again.
         if inspection.get("archive_for") and not dry_run:
             result = inspection

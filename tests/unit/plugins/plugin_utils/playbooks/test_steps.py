@@ -304,7 +304,7 @@ def test_the_seal_key_is_generated_once(tmp_path: pathlib.Path) -> None:
 def test_audit_devices_are_enabled_through_the_api_only_where_needed(
     server: str, given: dict[str, t.Any], initialized: bool, audited: bool
 ) -> None:
-    seen = {"n1": {"_holdfast_node_seen": {"server": server, "standby_setting": "true"}}}
+    seen = {"n1": {"_holdfast_node_seen": {"server": server}}}
     wish = run_inputs(**{"holdfast_audit": [{"type": "file"}], "hosts": seen, **given})
     assert build.build(wish, Servers(raft_preflight={**JUDGED, "initialized": initialized}), {})["audited"] is audited
 

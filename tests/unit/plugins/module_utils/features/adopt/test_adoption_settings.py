@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.adopt.setu
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.diff import has_secret
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.known_settings import is_known
 from ansible_collections.holdfast.raft.plugins.module_utils._host.facts import text_of
+from ansible_collections.holdfast.raft.tests.unit.plugins import old_hosts
 
 SECRET = "s3cr3t-value"
 PROCESS_OBSTACLES = OldServer.process_obstacles  # The simulated host replaces it.
@@ -36,6 +37,14 @@ def test_the_variables_of_each_layout_change_nothing(any_host):
     assert any_host.export()["obstacles"] == []
     assert any_host.differences(any_host.options()) == []
     assert any_host.files() == files
+
+
+def test_standbys_that_answer_reads_are_a_difference_unless_the_inventory_keeps_them(tmp_path, monkeypatch):
+    monkeypatch.setattr(old_hosts, "VERSION", "2.6.2")
+    host = old_hosts.OldHost("openbao_package", tmp_path, monkeypatch)
+    assert [difference["name"] for difference in host.export()["differences"]] == ["disable_standby_reads"]
+    options = host.options()
+    assert host.differences({**options, "settings": {**options["settings"], "disable_standby_reads": False}}) == []
 
 
 def test_the_defaults_of_the_collection_would_be_differences(host):

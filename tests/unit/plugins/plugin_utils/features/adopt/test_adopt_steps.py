@@ -32,7 +32,6 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
-from ansible_collections.holdfast.raft.tests.unit.plugins.test_standby_reads import read_info
 
 ALL = ["n1", "n2", "n3"]
 SECRET = "s3cr3t {{ 6 * 7 }}"
@@ -165,13 +164,6 @@ def test_the_run_names_left_out_files_and_a_changed_inventory_dir(tmp_path):
     summary = export(tmp_path / "new.yml", hosts, written)["summary"]
     assert "WARNING: n1: init.json was left out" in summary
     assert "its templates use inventory_dir" in "".join(summary)
-
-
-@pytest.mark.parametrize("standby_reads", [True, False])
-def test_the_first_run_warns_of_standbys_that_answer_reads(lab, tmp_path, standby_reads):
-    info = {**read_info(lab, standby_reads), "members": members(*ALL)["members"]}
-    summary = export(tmp_path / "new.yml", {name: old_host(name) for name in ALL}, info=info)["summary"]
-    assert "".join(summary).count("After the adoption, add `disable_standby_reads: true`") == standby_reads
 
 
 def test_the_first_run_names_what_the_next_would_refuse(tmp_path):

@@ -51,7 +51,7 @@ def reporting(rotated_at="", **states):
     ],
 )
 def test_only_sealed_or_stopped_servers_of_openbao_and_vault_are_checked(playbook, preflight, installed, returning):
-    hosts = {host: {"_holdfast_node_seen": {"server": installed, "standby_setting": "true"}} for host in HOSTS}
+    hosts = {host: {"_holdfast_node_seen": {"server": installed}} for host in HOSTS}
     planned = step(playbook, "plan")(run_inputs(playbook, hosts=hosts), Servers(raft_preflight=JUDGED | preflight), {})
     assert planned["returning"] == returning
 

@@ -250,13 +250,15 @@ def test_a_leader_that_does_not_send_the_membership_is_not_taken_for_a_passed_ch
         ({}, {}, True),
         ({"n2": READS}, {}, True),
         ({"n2": READS}, {"disable_standby_reads": False}, False),
-        ({"n2": READS, "n3": READS}, {}, False),
+        ({"n2": READS, "n3": READS}, {}, True),
+        ({"n2": READS, "n3": READS}, {"disable_standby_reads": False}, False),
         ({"n2": READS, "n3": READS}, {"disable_standby_reads": True}, True),
     ],
 )
 def test_the_namespaces_that_a_run_seals_are_named_first(facts, settings, is_named, check_mode):
-    run = Run("build", NAMESPACE, {"holdfast_node_settings": settings}, facts=facts, check_mode=check_mode).prepare()
-    assert ("seals the namespace team/" in "".join(run.warnings)) == is_named
+    run = Run("build", NAMESPACE, {"holdfast_node_settings": settings}, facts=facts, check_mode=check_mode)
+    run.inputs.hostvars["n2"]["holdfast_node_settings"] = settings
+    assert ("seals the namespace team/" in "".join(run.prepare().warnings)) == is_named
 
 
 @pytest.mark.parametrize(("limit", "is_named"), [(["n1"], True), (["n2"], False), ([], False)])

@@ -210,10 +210,9 @@ def test_rclone_must_be_available_only_if_the_job_follows(playbook, schedule, ch
 
 @pytest.mark.parametrize(("variables", "applies"), [({}, False), ({"_hf_member": {}}, True)])
 def test_a_users_play_ignores_the_plan_of_an_earlier_playbook(variables, applies):
-    plan = {"builds": True, "schedule": "present", "standby_setting": "false"}
+    plan = {"builds": True, "schedule": "present"}
     task = new_task({"lacks_rclone": True}, holdfast_plan=plan, **variables)
     run(task)
-    assert ("standby_setting" in task.host.execute.call_args.args[0]["_given"]) == applies
     assert task.host.check_offered.called == applies
 
 
