@@ -11,6 +11,7 @@ import os
 import typing as t
 
 from ....module_utils._base import durable, ephemeral
+from ....module_utils._base.address import have_common_url
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history, names, record
 from ....module_utils._cluster.backup.history import Lineage
@@ -243,7 +244,7 @@ def _active_servers(nodes: t.Sequence[NodeStatus]) -> set[str]:
 def _is_other_side(memory: members.Members, nodes: t.Sequence[NodeStatus]) -> bool:
     """Return whether the leader is none of the recorded servers, and none of them follows it."""
     urls = _active_servers(nodes)
-    return bool(urls) and urls.isdisjoint(url.rstrip("/") for url in memory.servers)
+    return bool(urls) and not have_common_url(urls, memory.servers)
 
 
 def note_origin(inputs: RunInputs, snapshot_path: str) -> None:
