@@ -52,6 +52,7 @@ RESTART_CHECKS = (
     overrides.MOUNT_TYPES,
     overrides.DIFFERENCES,
     overrides.POSSIBLE_DIFFERENCES,
+    overrides.ROLLBACK_SNAPSHOT,
     overrides.DAMAGED_FILES,
     overrides.OLDER_CERTIFICATES,
     overrides.CONTROLLER_CLOCK,
