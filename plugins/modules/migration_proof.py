@@ -201,7 +201,7 @@ def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
         settings_only=inventory.settings_only,
     )
     inventory.canaries = Canaries(reader.leader, module.params["run_id"]).exist()
-    inventory.own_token = api_token.periodic_accessor(reader.leader)
+    inventory.own_token = api_token.renewable_accessor(reader.leader)
     if not module.check_mode:
         record.save(inventory, module.params["path"])
     secrets = {"count": survey.secret_count, "large": sorted(survey.large_secrets)}

@@ -134,3 +134,9 @@ def test_the_first_schedule_needs_an_administrator(server: SingleServer) -> None
             run(server, client_with(server, "holdfast-members"), host="n2", policy=JOB_POLICY)
     finally:
         run(server, server, host="n1", policy=JOB_POLICY)
+
+
+@pytest.mark.parametrize("limit", [{"type": "batch"}, {"num_uses": 100}])
+def test_a_token_that_cannot_create_tokens_is_found_beforehand(server: SingleServer, limit: dict[str, t.Any]) -> None:
+    token = server.call("auth/token/create-orphan", policies=["holdfast-members"], **limit)["auth"]["client_token"]
+    assert "cannot create tokens" in run(server, Api(server.url, token), state="permitted")["obstacle"]

@@ -50,6 +50,7 @@ from .seal.key_parser import (
 )
 from .seal.key_sources import from_command, from_file
 from .session import ELECTION_TIMEOUT_S, Cluster
+from .token import ENDED, has_ended
 
 try:
     from ansible.module_utils.secrets import register_secrets
@@ -409,6 +410,8 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
     except MissingLibrary as exc:
         module.fail_json(**progress.failure(missing_required_lib(exc.library), exception=exc.trace))
     except Forbidden as exc:
+        if has_ended(exc):
+            module.fail_json(**progress.failure_of(exc, f"{token_source(module)}; {ENDED}"))
         if any(module.params.get(name) for name in ("token", "token_file", "token_command")):
             exc.own_symptoms.append(DENIED)
         module.fail_json(**progress.failure_of(exc, token_source(module)))

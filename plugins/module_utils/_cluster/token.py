@@ -22,12 +22,17 @@ from .._base.products import HOLDFAST, kind_of
 from .._http.client import Client
 
 RENEWAL_TIMEOUT_S = 3.0  # A leader that has just lost its quorum answers no write.
+ENDED = (
+    "this cluster does not know that token: it has expired, is used up, was revoked, or is another cluster's. Give "
+    "another one (token_file; for playbooks holdfast_token_file or BAO_TOKEN)"
+)
 
 
 def renew(client: Client) -> None:
-    """Renew a periodic token if that is due, and ignore a failure.
+    """Renew the token if that is possible and due, and ignore a failure.
 
-    The token then has at least nine tenths of its period left, and so has its copy in the next snapshot.
+    Unless it is near its maximum TTL, it then has at least nine tenths of its lifetime left, and so has its copy in the
+    next snapshot.
     """
     token_info = _lookup_self(client)
     if not _is_renewal_due(token_info, client.settings.check_mode):
@@ -39,35 +44,37 @@ def renew(client: Client) -> None:
 
 
 def _is_renewal_due(token_info: t.Mapping[str, t.Any], check_mode: bool) -> bool:
-    """Return whether a token is periodic, and a tenth of its period has passed. Check mode waits for half of it.
+    """Return whether a tenth of a renewable token's lifetime has passed. Check mode waits for half of it.
 
     A renewal is a write, after which the snapshot of an idle cluster differs from the last one.
     """
-    period = _period(token_info)
-    if not period or not token_info.get("renewable"):
+    lifetime = _lifetime(token_info)
+    if not lifetime or not token_info.get("renewable"):
         return False
-    pause = period / 2 if check_mode else period / 10
+    pause = lifetime / 2 if check_mode else lifetime / 10
     since_renewal = time.time() - _number(token_info, "last_renewal_time")
-    if abs(since_renewal) < pause:  # Near its explicit maximum TTL, a token gets less than its period.
+    if abs(since_renewal) < pause:  # Near its maximum TTL, a token gets less than its lifetime.
         return False
-    return period - _number(token_info, "ttl") >= pause
+    return lifetime - _number(token_info, "ttl") >= pause
 
 
-def periodic_accessor(client: Client) -> str:
-    """Return the accessor of the client's token if that is periodic, or else an empty string."""
+def renewable_accessor(client: Client) -> str:
+    """Return the accessor of the client's token if the run may renew it, or else an empty string."""
     token_info = _lookup_self(client)
-    return str(token_info.get("accessor", "")) if _period(token_info) else ""
+    return str(token_info.get("accessor", "")) if token_info.get("renewable") else ""
 
 
 def time_left(client: Client) -> int | None:
-    """Return the seconds until the token expires, or None if it is periodic or never expires. Raise RaftError."""
+    """Return the seconds until the token expires, if it is in the last quarter of its lifetime. Raise RaftError.
+
+    Call `renew` first. A token that is meant to last for minutes is not about to expire while it is new.
+    """
     try:
         token_info = client.get("auth/token/lookup-self").data
     except NotFound:
         return None
-    if _period(token_info):
-        return None
-    return _number(token_info, "ttl") or None
+    ttl = _number(token_info, "ttl")
+    return ttl if 0 < ttl < _lifetime(token_info) / 4 else None
 
 
 def check_survives_restore(client: Client, path: str, made: int) -> None:
@@ -81,7 +88,9 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
     if token_info.get("type") == "batch" and kind_of(client.get("sys/seal-status").body) != HOLDFAST:
         return  # Batch tokens are not stored. On holdfast, they need a record that the snapshot may lack.
     created = _number(token_info, "creation_time")
-    period = _period(token_info)
+    # No server shows a period that comes from a token role. A renewal shows that the token depends on one.
+    was_renewed = _number(token_info, "last_renewal_time") > made
+    period = _lifetime(token_info) if was_renewed or _number(token_info, "period") else 0
     now = time.time()
     if made and created > made:
         reason = f"was made at {_timestamp(created)}, after this snapshot ({_timestamp(made)})"
@@ -103,7 +112,7 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
 def _expiry_warning(path: str, needed_renewal: int) -> str:
     return (
         f"the token of this run may have expired in {path}. It works after the restore only if it was renewed between "
-        f"{_timestamp(needed_renewal)} and that snapshot. The playbooks renew it once a tenth of its period has "
+        f"{_timestamp(needed_renewal)} and that snapshot. The playbooks renew it once a tenth of its lifetime has "
         "passed, but the schedule does not. Have a root token ready that the snapshot knows, or the unseal or recovery "
         'keys to generate one: see "If you have no token left" in docs/operate/tokens-and-policies.md'
     )
@@ -112,15 +121,24 @@ def _expiry_warning(path: str, needed_renewal: int) -> str:
 def is_known(client: Client) -> bool:
     """Return whether the cluster recognises the client's token. This tells an invalid token from a missing permission.
 
-    Only a 403 counts as unrecognised. A server error or a missing response does not.
+    Every valid token may ask for help, whatever its policies. Only a 403 counts as unrecognised. A server error or a
+    missing response does not.
     """
     try:
-        client.get("auth/token/lookup-self")
+        client.get("auth/token/lookup-self?help=1")
     except Forbidden:
         return False
     except (ApiError, Unreachable):
         return True
     return True
+
+
+def has_ended(error: Forbidden) -> bool:
+    """Return whether a request was denied because the cluster does not know its token, and not by a policy."""
+    sender = error.sender
+    if sender is None or not sender.settings.token:
+        return False
+    return not is_known(Client(sender.url, sender.settings))
 
 
 def _lookup_self(client: Client) -> t.Mapping[str, t.Any]:
@@ -130,13 +148,13 @@ def _lookup_self(client: Client) -> t.Mapping[str, t.Any]:
         return {}
 
 
-def _period(token_info: t.Mapping[str, t.Any]) -> int:
-    """Return the seconds that a renewal grants, or 0 for a token that is not periodic.
+def _lifetime(token_info: t.Mapping[str, t.Any]) -> int:
+    """Return the seconds that the token was created for, which a renewal grants again, or 0 if it never expires.
 
-    The server may grant less than the period.
+    The server may grant a periodic token less than its period.
     """
-    period = _number(token_info, "period")
-    return min(period, _number(token_info, "creation_ttl") or period)
+    limits = (_number(token_info, "period"), _number(token_info, "creation_ttl"))
+    return min(filter(None, limits), default=0)
 
 
 def _number(token_info: t.Mapping[str, t.Any], name: str) -> int:

@@ -29,7 +29,7 @@ def raft_info(run_module: RunModule, **options: t.Any) -> ClusterInfo:
 def membership_symptoms(info: ClusterInfo) -> list[Symptom]:
     """Return the symptoms for an error about a membership that raft_info could not read."""
     is_denied = info.get("observed", {}).get("membership_status") == http.HTTPStatus.FORBIDDEN
-    return [DENIED] if is_denied else []
+    return [DENIED] if is_denied and info.get("token_known", True) else []
 
 
 def raft_preflight(run_module: RunModule, **options: t.Any) -> Preflight:

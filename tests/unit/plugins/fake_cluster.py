@@ -409,7 +409,7 @@ class FakeNode:
         if path == "auth/token/lookup-self" and cluster.about_token:
             return 200, {"data": dict(cluster.about_token)}
         if path == "auth/token/renew-self" and update:
-            cluster.about_token["ttl"] = cluster.about_token["period"]
+            cluster.about_token["ttl"] = cluster.about_token["creation_ttl"]
             return 200, {"auth": {}}
         if path in ("sys/audit", "sys/auth", "sys/metrics", "sys/mounts"):
             return 200, {"data": {}}

@@ -34,7 +34,7 @@ def requests_of(lab):
         (periodic(PERIOD // 10 - 1), False, 0),
         (periodic(30), False, 0),
         (periodic(4 * DAY, renewable=False), False, 0),
-        (periodic(4 * DAY, period=0), False, 0),
+        (periodic(4 * DAY, period=0), False, 1),
         (periodic(15 * DAY), True, 0),
         (periodic(17 * DAY), True, 1),
     ],
@@ -76,7 +76,8 @@ def test_a_snapshot_has_the_renewed_token(lab, tmp_path, state):
     assert RENEWAL not in requests_of(lab)
     run_module(raft_snapshot.main, {**options, "state": state})
     requests = requests_of(lab)
-    assert requests[requests.index(RENEWAL) + 1] == ("GET", f"{RAFT}/snapshot")
+    transfers = [method for method, path in requests[requests.index(RENEWAL) :] if path == f"{RAFT}/snapshot"]
+    assert transfers[0] == "GET"
 
 
 @pytest.mark.parametrize(

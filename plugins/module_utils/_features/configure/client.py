@@ -57,7 +57,8 @@ class ConfigClient(Client):
             if name == CAPABILITIES:
                 raise
             reason = self._missing(method, name, query)
-            raise Forbidden(f"permission denied: {reason}", exc.status, exc.url, exc.errors) from None
+            exc.args = (f"permission denied: {reason}",)
+            raise
         except ApiError as exc:
             message = self._hidden(name, str(exc))
             errors = [self._hidden(name, text) for text in exc.errors]

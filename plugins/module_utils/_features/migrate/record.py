@@ -105,7 +105,7 @@ class Inventory:
     tokens and the logins' entities that this reading lacked, and `renewed` the tokens that were renewed since.
     `lapsed` names the tokens whose parents may have expired since.
 
-    `own_token` is the accessor of the run's token if that is periodic. The run renews it in both clusters.
+    `own_token` is the accessor of the run's token if that is renewable. The run renews it in both clusters.
     """
 
     product: str

@@ -22,7 +22,7 @@ from ..._base.errors import (
 from ..._base.products import HOLDFAST
 from ..._base.results import Preflight
 from ..._base.waiter import Waiter
-from ..._cluster import module_base
+from ..._cluster import module_base, token
 from ..._cluster.anonymous import cut_off, find_other_programs
 from ..._cluster.key_checks import shares as share_checks
 from ..._cluster.models import Node
@@ -166,11 +166,16 @@ class PlannedRun:
         if self.params["recovery"] and not leader_among(self.nodes.values()):
             return  # The servers may still name the lost leader, and its timeout would prolong the outage.
         patient = bool(self.work.restarting and not self.work.sealed)
+        cluster = self._cluster()
         try:
-            self.observed = _observe_cluster(self._cluster(), self.hosts, patient)
+            self.observed = _observe_cluster(cluster, self.hosts, patient)
         except Forbidden as exc:
             self.token_problem = f"{exc}{module_base.token_source(self.module)}"
-            self.is_denied = True
+            self.is_denied = not token.has_ended(exc)
+            if not self.is_denied:
+                self.token_problem += f"; {token.ENDED}"
+        else:
+            cluster.renew_token()
 
     def check_token(self) -> None:
         needs_token = self.work.restarting or self.work.joining or self.params["recovery"]

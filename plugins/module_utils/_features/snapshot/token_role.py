@@ -79,6 +79,10 @@ def is_granted(leader: Client) -> bool:
 def check_usable(leader: Client) -> None:
     """Raise Forbidden or Refused if `create_token` is known to fail. This creates nothing."""
     capabilities.check(leader, {CREATE_PATH: ("update",)})
+    with contextlib.suppress(Forbidden):
+        own_token = leader.get("auth/token/lookup-self").data
+        if own_token.get("type") == "batch" or own_token.get("num_uses"):
+            raise Refused("a batch token, or one with a limited number of uses, cannot create tokens")
     try:
         leader.get(PATH)
     except Forbidden:

@@ -30,10 +30,6 @@ from .finding import Shell
 from .rules import diagnose
 from .tolerance import failure_tolerance
 
-UNKNOWN = (
-    "; this cluster does not know that token: it was revoked, has expired, or is another cluster's. Give another one "
-    "(token_file; for playbooks holdfast_token_file or BAO_TOKEN)"
-)
 FORWARDING_TIMEOUT_S = 3.0
 AUTOPILOT_TIMEOUT_S = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
 
@@ -141,6 +137,8 @@ def read(
             stored_keys = verify_keys(_leader_client(leader.url, nodes, observed, settings))
             if stored_keys["snapshot_error"]:
                 outcomes.failed.append(Check("a snapshot", stored_keys["snapshot_error"]))
+    if observed.view and outcomes.not_checked and _has_token_ended(cluster):  # It has ended during the checks.
+        outcomes.failed.append(Check("the token", api_token.ENDED))
     failures = [str(check) for check in outcomes.failed]
     observed = dataclasses.replace(observed, failed_probes=failures, not_checked=outcomes.not_checked)
     evidence = Evidence(observed, nodes, [Expected(node.url) for node in nodes])
@@ -174,6 +172,13 @@ def read(
     if stored_keys:
         result["stored_keys"] = stored_keys
     return result
+
+
+def _has_token_ended(cluster: Cluster) -> bool:
+    try:
+        return not api_token.is_known(cluster.leader(confirm=False))
+    except Unreachable:
+        return False
 
 
 def read_statuses(urls: t.Sequence[str], settings: Settings) -> list[NodeStatus]:
@@ -271,7 +276,7 @@ def _read_membership(
             leader = leader._replace(knows_token=api_token.is_known(client))
             error = f"{exc}{hint}"
             if cluster.settings.token and not leader.knows_token:
-                error += UNKNOWN
+                error += f"; {api_token.ENDED}"
             observed = dataclasses.replace(observed, leader=leader_url)
         return dataclasses.replace(observed, membership_error=error, membership_status=status), leader
 
