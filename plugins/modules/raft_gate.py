@@ -188,7 +188,7 @@ def gate(module: AnsibleModule) -> dict[str, object]:
         observed = wait_until_back(
             cluster, params["members"], params["node_id"], address, params["leave_sealed"], waiter, write
         )
-    cluster.renew_token()
+    module_base.renew_token(cluster)
     member_id = name_of(observed.view, params["node_id"], params["members"].get(params["node_id"]))
     note = forecasting.unchecked(module, f"that {params['node_id']} is {params['state']}", waiting)
     _product, _dash, installed_version = (params["installation"] or "").partition("-")

@@ -10,7 +10,7 @@ from framework.waiting import until
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token as own_token
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.modules import api_objects, raft_autopilot, raft_info, raft_peer
+from ansible_collections.holdfast.raft.plugins.modules import api_objects, raft_autopilot, raft_gate, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 server = configurations.server
@@ -54,12 +54,15 @@ def test_a_new_login_gets_no_warning_and_is_not_renewed(server):
 
 @pytest.mark.parametrize(
     ("module", "options"),
-    [(raft_info, {}), (raft_peer, {"node_ids": ["unknown"], "state": "absent"}), (api_objects, {"objects": []})],
+    [(raft_info, {}), (raft_gate, {"state": "serving"}), (api_objects, {"objects": []})],
 )
 def test_a_login_is_renewed(server, module, options, monkeypatch):
     token = new_token(server, "auth/userpass/login/job", password="job")
     later = shortened(server, token, 100)
     monkeypatch.setattr(own_token, "time", type("Clock", (), {"time": staticmethod(lambda: later)}))
+    if module is raft_gate:
+        (member,) = server.read("sys/storage/raft/configuration")["config"]["servers"]
+        options = {**options, "node_id": member["node_id"], "members": {member["node_id"]: server.url}}
     run_module(module.main, server.options(token=token, **options))
     assert look_up(server, token)["ttl"] > 500
 

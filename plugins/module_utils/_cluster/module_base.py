@@ -50,7 +50,7 @@ from .seal.key_parser import (
 )
 from .seal.key_sources import from_command, from_file
 from .session import ELECTION_TIMEOUT_S, Cluster
-from .token import ENDED, has_ended
+from .token import ENDED, has_ended, renew
 
 try:
     from ansible.module_utils.secrets import register_secrets
@@ -346,6 +346,12 @@ def cluster_of(module: AnsibleModule) -> Cluster:
     if module.params.get("wait", True):
         election_timeout = min(ELECTION_TIMEOUT_S, module.params.get("wait_timeout", ELECTION_TIMEOUT_S))
     return Cluster(module.params["url"], settings_of(module), election_timeout)
+
+
+def renew_token(cluster: Cluster) -> None:
+    """Keep the token alive for the run's later tasks, if a leader is known."""
+    if leader := cluster.known_leader:
+        renew(leader)
 
 
 def warn(module: AnsibleModule, text: str) -> None:

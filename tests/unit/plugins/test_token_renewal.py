@@ -76,8 +76,7 @@ def test_a_snapshot_has_the_renewed_token(lab, tmp_path, state):
     assert RENEWAL not in requests_of(lab)
     run_module(raft_snapshot.main, {**options, "state": state})
     requests = requests_of(lab)
-    transfers = [method for method, path in requests[requests.index(RENEWAL) :] if path == f"{RAFT}/snapshot"]
-    assert transfers[0] == "GET"
+    assert requests[requests.index(RENEWAL) + 1] == ("GET", f"{RAFT}/snapshot")
 
 
 @pytest.mark.parametrize(

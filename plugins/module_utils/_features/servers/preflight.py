@@ -175,7 +175,7 @@ class PlannedRun:
             if not self.is_denied:
                 self.token_problem += f"; {token.ENDED}"
         else:
-            cluster.renew_token()
+            module_base.renew_token(cluster)
 
     def check_token(self) -> None:
         needs_token = self.work.restarting or self.work.joining or self.params["recovery"]

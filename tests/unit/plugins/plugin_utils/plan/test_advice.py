@@ -77,7 +77,10 @@ def failure_of(options):
 
 
 def test_a_module_returns_a_denied_token(lab):
-    assert failure_of(lab.params(lab.cluster("n1"), token="wrong")) == [DENIED]
+    cluster = lab.cluster("n1")
+    cluster.denied = ["sys/storage/raft/configuration"]
+    assert failure_of(lab.params(cluster)) == [DENIED]
+    assert failure_of(lab.params(cluster, token="unknown")) == [], "no policy would help this token"
 
 
 def test_a_module_returns_its_failed_connections():
