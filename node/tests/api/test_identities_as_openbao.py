@@ -16,7 +16,7 @@ from tests.compatibility import identities
 # The parts of a response in which holdfast differs. docs/compatibility.md gives the reasons.
 OURS: dict[str, dict[str, Any]] = {
     "add an unknown member": {"status": 400},
-    "write an unknown template": {"status": 200},
+    "write an unknown template": {"status": 400},
     "read JWT settings": {"data.status": "absent"},
     "log in with a JWT of another issuer than the discovered one": {"status": 400},
     "write one field of a JWT role": {"status": 204},

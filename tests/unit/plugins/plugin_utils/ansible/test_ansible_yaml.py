@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import json
+import multiprocessing
 import pathlib
 import re
 import typing as t
@@ -67,16 +69,31 @@ def test_an_adopted_inventory_returns_every_string(tmp_path):
     assert {name: evaluated(group["vars"], name) for name in variables} == variables
 
 
-@pytest.mark.filterwarnings("ignore:AnsibleCollectionFinder has already been configured")
+def evaluated_with_lookups(variables: t.Mapping[str, t.Any], names: t.Iterable[str]) -> dict[str, t.Any]:
+    """Evaluate variables in another process, because Ansible's loader of collections breaks later imports."""
+
+    def evaluate() -> None:
+        init_plugin_loader()
+        results.put(json.dumps({name: evaluated(variables, name) for name in names}))
+
+    context = multiprocessing.get_context("fork")
+    results = context.Queue()
+    process = context.Process(target=evaluate)
+    process.start()
+    try:
+        return dict(json.loads(results.get(timeout=120)))
+    finally:
+        process.join()
+
+
 @pytest.mark.parametrize("last", ["a\n", "a\nb ", "[1]", "{'a': 1}", "True", "{{ 6 * 7 }}"])
 def test_the_secrets_of_an_adopted_inventory_return_every_string(tmp_path, last):
-    init_plugin_loader()
     path = tmp_path / "new.secrets.yml"
     variables = {"holdfast_environment": {text: text for text in odd_strings(2, 30)}, "holdfast_node_hcl": last}
     inventory, secrets = adopted.render("vault", {"n1": variables}, repr(str(path)))
     path.write_text(secrets, encoding="utf-8")
     group = loaded(tmp_path / "new.yml", inventory)["vault"]
-    assert {name: evaluated(group["vars"], name) for name in variables} == variables
+    assert evaluated_with_lookups(group["vars"], variables) == variables
 
 
 def test_half_of_a_surrogate_pair_is_refused_as_a_value_and_escaped_in_a_comment():

@@ -8,7 +8,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.audit import devices_in
-from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.audit import check_without_leader, compare
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.audit import check_uncompared, compare
 
 FILE = {"type": "file", "options": {"file_path": "/log/a"}}
 KEPT = {**FILE, "declare": False}
@@ -66,7 +66,7 @@ def test_the_wanted_devices_are_compared_with_the_enabled_ones(product, wanted, 
 
 
 def test_without_a_leader_only_blocks_that_a_server_has_already_are_accepted():
-    check_without_leader({})
-    check_without_leader({"a": HAS, "b": LACKS})
+    check_uncompared({})
+    check_uncompared({"a": HAS, "b": LACKS})
     with pytest.raises(RaftError, match="adds or changes the audit device file/"):
-        check_without_leader({"a": LACKS, "b": LACKS})
+        check_uncompared({"a": LACKS, "b": LACKS})

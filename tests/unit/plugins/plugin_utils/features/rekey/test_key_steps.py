@@ -374,7 +374,7 @@ def test_a_cluster_counts_as_rebuilt_only_if_it_rejects_the_snapshots_keys(home,
     found = home.run("restore", "plan", servers, **given)
     assert found["source"] == {
         "snapshot": wanted,
-        "host": "n3",
+        "hosts": ["n3", "n1", "n2"],
         "cluster_id": "running",
         "lineage": "",
         "rebuilt": rebuilt,

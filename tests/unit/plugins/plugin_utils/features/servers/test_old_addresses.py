@@ -11,9 +11,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expectin
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs, step
 
 OLD = "https://192.0.2.11:8200"
-REFUSAL = (
-    r"n1 would lack 192\.0\.2\.11\. Nothing was changed\. First add .*_alt_names \(IP:192\.0\.2\.11 for n1\)"
-)
+REFUSAL = r"n1 would lack 192\.0\.2\.11\. Nothing was changed\. First add .*_alt_names \(IP:192\.0\.2\.11 for n1\)"
 BALANCED = {"holdfast_node_settings": {"api_addr": "https://balancer:8200"}}
 PINNED = {"holdfast_node_api_addr": "192.0.2.21", "holdfast_node_listen_address": "192.0.2.21:8200"}
 

@@ -294,7 +294,7 @@ def probe_namespaces(denied_path):
     """Probe a cluster with the namespaces team/ and team/web/, and return the checks that were not possible."""
     children = {"sys/namespaces": ["team/"], "team/sys/namespaces": ["web/"]}
 
-    def get(client, path):
+    def get(client, path, ok=(200,)):
         full_path = (client.settings.namespace or "") + path.partition("?")[0]
         if full_path == denied_path:
             raise Forbidden("denied", 403, f"{client.url}/v1/{path}", [])
