@@ -6,6 +6,7 @@ from __future__ import annotations
 import hashlib
 import json
 
+import bcrypt
 import pytest
 from framework import configurations, used_vault
 from framework.configurations import PASSWORD, absent, apply, entry, settles
@@ -71,6 +72,14 @@ def test_a_changed_value_is_sent_and_an_unchanged_one_is_not(server, warnings):
     apply(server, user("ann", OTHER), resend=["auth/userpass/users/ann"])
     assert logs_in(server, "ann", OTHER)
     assert warnings == []
+
+
+def test_a_password_is_sent_again_after_a_hash_has_replaced_it(server):
+    password_hash = bcrypt.hashpw(OTHER.encode(), bcrypt.gensalt(5, b"2a")).decode()
+    hashed = entry("auth/userpass/users/eve", {"password_hash": password_hash})
+    for declared, password in [(user("eve", PASSWORD), PASSWORD), (hashed, OTHER)] * 2:
+        settles(server, declared)
+        assert logs_in(server, "eve", password)
 
 
 def test_the_values_of_one_entry_change_separately(server):
@@ -275,6 +284,18 @@ def test_no_diff_or_message_shows_a_declared_or_stored_secret(server, warnings):
     assert "role_id: (hidden, written)" in text
     forms = json.loads(server.read(record.PATH)["hashes"])
     assert server.program == HOLDFAST or ":" in forms["totp/keys/a"]["url"], "a secret needs a slow hash"
+
+
+def test_an_alias_that_is_declared_by_its_id_does_not_show_its_role_id(server):
+    role_id = "aliased-credential"
+    entity_id = server.call("identity/entity", name="aliased")["data"]["id"]
+    accessor = server.read("sys/auth")["approle/"]["accessor"]
+    alias = server.call("identity/entity-alias", name=role_id, canonical_id=entity_id, mount_accessor=accessor)
+    path = f"identity/entity-alias/id/{alias['data']['id']}"
+    for declared in (entry(path, name=f"{role_id}-2"), entry(path, canonical_id=entity_id), absent(path)):
+        text = json.dumps(apply(server, declared, check=True, show_drift=True))
+        assert "(hidden" in text
+        assert role_id not in text
 
 
 if LIVE:

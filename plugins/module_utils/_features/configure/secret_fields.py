@@ -41,7 +41,11 @@ NAMES = (
 )
 _NAME = re.compile(rf"(.*[_.-])?({'|'.join(NAMES)})", re.IGNORECASE)
 # Fields that are secret only in one kind of object.
-BY_ROUTE = {"totp/keys/{}": ("key", "url")}
+BY_ROUTE = {
+    "identity/alias/id/{}": ("name",),  # The name of an alias may be the role ID of an AppRole.
+    "identity/entity-alias/id/{}": ("name",),
+    "totp/keys/{}": ("key", "url"),
+}
 # The secret that an object needs and does not return, with the field that shows that it is set, or "" if it always is.
 UNREADABLE = {
     "auth/userpass/users/{}": ("password", ""),

@@ -37,6 +37,7 @@ KEEP_SECRETS = (
     "kubernetes/config",
     "ldap/config",
 )
+OTHER_FORM = {"password": "password_hash", "password_hash": "password"}  # A write of one replaces the other.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -272,8 +273,9 @@ class WriteOnlyValues:
     def _hashes_after(self, change: Change, before: Hashes) -> Hashes:
         """Return an object's hashes after a write. They include values that its entry no longer declares."""
         hashes = {}
+        body = change.entry.body
         for name, known in before.items():
-            is_overwritten = name in change.entry.body or self._is_new(change)
+            is_overwritten = name in body or OTHER_FORM.get(name) in body or self._is_new(change)
             is_kept = not is_overwritten and _is_kept(change, name, self._table)
             hashes[name] = known if is_kept else UNKNOWN
         hashes.pop(ALL, None)
