@@ -76,10 +76,19 @@ def test_a_changed_value_is_sent_and_an_unchanged_one_is_not(server, warnings):
 
 def test_a_password_is_sent_again_after_a_hash_has_replaced_it(server):
     password_hash = bcrypt.hashpw(OTHER.encode(), bcrypt.gensalt(5, b"2a")).decode()
-    hashed = entry("auth/userpass/users/eve", {"password_hash": password_hash})
-    for declared, password in [(user("eve", PASSWORD), PASSWORD), (hashed, OTHER)] * 2:
+    hashed = entry("auth/userpass/users/tom", {"password_hash": password_hash})
+    for declared, password in [(user("tom", PASSWORD), PASSWORD), (hashed, OTHER)] * 2:
         settles(server, declared)
-        assert logs_in(server, "eve", password)
+        assert logs_in(server, "tom", password)
+
+
+@pytest.mark.parametrize("empty", ["", None])
+def test_an_empty_password_is_refused_because_the_old_one_would_stay(server, empty):
+    apply(server, user("una", PASSWORD))
+    for check in (True, False):
+        with pytest.raises(ModuleFailed, match="password of auth/userpass/users/una is empty"):
+            apply(server, user("val", PASSWORD), user("una", empty), check=check)
+    assert server.read("auth/userpass/users/val") is None
 
 
 def test_the_values_of_one_entry_change_separately(server):
@@ -284,6 +293,14 @@ def test_no_diff_or_message_shows_a_declared_or_stored_secret(server, warnings):
     assert "role_id: (hidden, written)" in text
     forms = json.loads(server.read(record.PATH)["hashes"])
     assert server.program == HOLDFAST or ":" in forms["totp/keys/a"]["url"], "a secret needs a slow hash"
+
+
+@pytest.mark.parametrize("secret", ['credential"1', "credential\\'2", "credential\n", 'credential"ü'])
+def test_a_secret_is_hidden_if_the_server_repeats_it_with_escapes(server, secret):
+    for name in ("token_ttl", "token_bound_cidrs"):
+        with pytest.raises(ModuleFailed, match=r"answered [45]00") as failure:
+            apply(server, initial("auth/approle/role/escaped", {name: secret}))
+        assert "credential" not in json.dumps(failure.value.result)
 
 
 def test_an_alias_that_is_declared_by_its_id_does_not_show_its_role_id(server):

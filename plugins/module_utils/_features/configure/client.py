@@ -10,6 +10,7 @@ It collects the server's warnings, explains a 403, and hides secrets that the se
 from __future__ import annotations
 
 import contextlib
+import json
 import re
 import typing as t
 from urllib.parse import unquote
@@ -72,7 +73,8 @@ class ConfigClient(Client):
         return response
 
     def _hidden(self, path: str, text: str) -> str:
-        for secret in sorted(self._secrets.get(path, ()), key=len, reverse=True):
+        secrets = {form for secret in self._secrets.get(path, ()) for form in _quoted_forms(secret)}
+        for secret in sorted(secrets, key=len, reverse=True):
             if not secret or secret in path:
                 continue
             if len(secret) < SHORTEST_HIDDEN:
@@ -100,3 +102,13 @@ class ConfigClient(Client):
                 return f"no policy of this token has sudo on {path}"
             return f"this token may {wanted[-1]} {path}, but not with these fields, or not without sudo"
         return f"the token must be valid, and be allowed to {' or '.join(wanted)} {path}"
+
+
+def _quoted_forms(secret: str) -> set[str]:
+    """Return the spellings in which a server may repeat a text: as it is, or with the escapes of Go, JSON or Python."""
+    forms = set()
+    for text in (secret, secret.strip()):
+        escaped = json.dumps(text, ensure_ascii=False)[1:-1]
+        as_bytes = escaped.encode(errors="replace").decode("ascii", "backslashreplace")
+        forms.update([text, escaped, as_bytes, json.dumps(text)[1:-1], repr(text)[1:-1]])
+    return forms

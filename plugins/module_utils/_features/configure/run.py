@@ -88,6 +88,7 @@ class Run:
         self._check_new_cas(changes, future)
         for change in changes:
             writing.check_keeps_secret(change, future)
+            writing.check_password(change, future)
         self.warnings += self._values.plan(changes)
         return changes
 

@@ -46,6 +46,19 @@ def check_keeps_secret(change: Change, table: mounts.Table) -> None:
         )
 
 
+def check_password(change: Change, table: mounts.Table) -> None:
+    """Raise Refused if the write would send a user an empty password. Servers accept that, and keep the old one."""
+    entry = change.entry
+    if not (entry.present and mounts.route_of(table, entry.path, ["auth/userpass/users/{}"])):
+        return
+    sent = [entry.body[name] for name in ("password", "password_hash") if name in entry.body]
+    if sent and all(value in ("", None) for value in sent):
+        raise Refused(
+            f"the password of {entry.path} is empty, and the server would keep any earlier one; check the variable "
+            "that supplies it, or remove it from the entry"
+        )
+
+
 class Write:
     """One write of an entry. Call `send`, and then `finish`."""
 
