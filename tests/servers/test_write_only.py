@@ -159,6 +159,10 @@ def test_a_create_only_value_is_sent_once(server, warnings):
     assert logs_in(server, "fay", PASSWORD)
     apply(server, initial(path, {"password": OTHER}), resend=[path])
     assert logs_in(server, "fay", OTHER)
+    with pytest.raises(ModuleFailed, match="move create_only to the entry of the role"):
+        apply(server, initial("auth/approle/role/any/role-id", {"role_id": "never-sent"}))
+    with pytest.raises(ModuleFailed, match="holdfast-config cannot be pruned"):
+        apply(server, prune=["holdfast-config"])
     with pytest.raises(ModuleFailed, match=r"password of .* is in create_only, and also in"):
         apply(server, {**user("fay", PASSWORD), "create_only": {"password": OTHER}})
     assert warnings == []
@@ -223,7 +227,7 @@ def test_the_record_has_only_salted_slow_hashes_of_existing_objects(server, monk
 
     monkeypatch.setattr(hashlib, "pbkdf2_hmac", counted)
     assert not apply(server, *roles)["changed"]
-    assert iterations == [60_000] * len(roles)
+    assert iterations == [40_000] * len(roles)
 
     settles(server, absent(roles[0]["path"]))
     assert [path for path in recorded(server) if "brief" in path] == [roles[1]["path"]]

@@ -87,6 +87,8 @@ def check(entry: Entry, table: mounts.Table) -> None:
             f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: "
             "VALUE}}"
         )
+    if entry.create_only and table.get(prefix, {}).get("type") == "approle" and rest.count("/") > 1:
+        raise RaftError(f"{entry.path} exists as soon as its role does; move create_only to the entry of the role")
     never_returned = [name for name in secret_fields.NEVER_RETURNED if name in entry.data]
     if never_returned and not version:
         name = never_returned[0]

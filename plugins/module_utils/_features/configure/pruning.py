@@ -24,6 +24,7 @@ REFUSED = (
     (r"sys/(mounts|auth|namespaces)(/.*)?", "pruning never removes a mount; give its entry state: absent"),
     (r"sys(?!/(policies|quotas)/).*", "below sys, only policies and quotas can be pruned"),
     (r"identity/[^/]+/id", "it lists IDs, which the entries do not name; list the path that ends in name"),
+    (r"holdfast-config(/.*)?", "it has the record of the values that were sent"),
     (r"auth/token/accessors|.*/secret-id", "it lists credentials, which the entries cannot name"),
 )
 

@@ -10,8 +10,8 @@ import hashlib
 import json
 import secrets
 
-# About 15 ms, because each run checks every entry. Unlike scrypt, PBKDF2 is also available in FIPS mode.
-ITERATIONS = 60_000
+# 10 to 15 ms, because each run checks every entry. Unlike scrypt, PBKDF2 is also available in FIPS mode.
+ITERATIONS = 40_000
 
 
 def of(value: object) -> str:
