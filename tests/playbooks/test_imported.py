@@ -121,6 +121,8 @@ def test_a_job_that_would_do_nothing_still_fails(repository):
 
 def test_bad_variables_stop_an_imported_playbook(repository):
     assert "did you mean holdfast_force?" in repository.site("unseal", vars={"holdfast_forc": True}, fails=True)
+    unknown = repository.site("shrink", options="-e holdfast_wipe_data=false", fails=True)
+    assert "there is no variable holdfast_wipe_data" in unknown
     ignored = repository.site("build", vars={"holdfast_node_non_voter": True}, options="--check", fails=True)
     assert "holdfast_node_non_voter does not work in the vars of import_playbook" in ignored
     cut_value = "-e holdfast_release='openbao 2.6.2'"

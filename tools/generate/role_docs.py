@@ -55,7 +55,8 @@ A run [warns if the hosts disagree](operate/several-clusters.md#variables-of-the
 
 The playbooks reject a wrong type before they change anything.
 They and the roles also reject a name that resembles one of ours, and a misspelt key in one of our dictionaries.
-Any other name that starts with `holdfast_` causes a warning, so give your own variables another prefix.
+Any other name that starts with `holdfast_` causes a warning, or stops the run if it is given with `-e`.
+Give your own variables another prefix.
 For the order in which token sources apply, see
 [Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).
 

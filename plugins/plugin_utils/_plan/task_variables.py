@@ -10,6 +10,7 @@ import dataclasses
 import os
 import typing as t
 
+from ansible import context
 from ansible.parsing.dataloader import DataLoader
 from ansible.utils.vars import load_extra_vars
 
@@ -17,9 +18,10 @@ from ...module_utils._base.errors import RaftError
 from .inventory.extra_vars import refusal, refusal_of
 from .inventory.invocation import read_invocation
 from .inventory.templates import check_templates
-from .inventory.unknown import foreign_variable_warnings, host_errors
+from .inventory.unknown import foreign_variable_warnings, host_errors, unused_option_errors
 from .inventory.unseen import UnseenVariables, import_warnings
 from .inventory.values import Variables
+from .repeated import in_option
 from .run_inputs import RunInputs
 
 NEVER_BLOCKED = ("status", "unseal", "seal", "snapshot")  # A cluster may need them at once.
@@ -48,6 +50,10 @@ class TaskVariables:
         for host, variables in self._of_hosts(hosts):
             if error := refusal(host_errors(variables)):
                 raise RaftError(f"the variables of the host {host}: {error}")
+        given = [name for option in context.CLIARGS.get("extra_vars") or () for name in in_option(str(option))]
+        written = {**self.values["hostvars"].raw_get(self.values["inventory_hostname"]), **run_variables}
+        if error := refusal(unused_option_errors(given, written)):
+            raise RaftError(error)
         ignored = import_warnings(self.import_variables)
         if ignored and inputs.playbook.name not in NEVER_BLOCKED:
             raise RaftError(refusal(ignored))

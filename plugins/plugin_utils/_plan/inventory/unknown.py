@@ -14,6 +14,7 @@ import functools
 import typing as t
 
 from . import server_keys
+from .templates import referenced_names
 from .values import Variables
 from .variables import PREFIX, ROLE_ONLY, known
 
@@ -65,6 +66,19 @@ def host_errors(variables: Variables) -> list[str]:
     if "holdfast_data_dir" in variables and "holdfast_service" not in variables:
         errors.append("holdfast_data_dir works only with holdfast_service; did you mean holdfast_node_data_dir?")
     return errors
+
+
+def unused_option_errors(given: t.Collection[str], variables: Variables) -> list[str]:
+    """Return an error for each name `given` with -e that has our prefix, is not ours, and is in no template."""
+    foreign = [name for name in _unknown_names(given) if name.startswith(PREFIX)]
+    if not foreign:
+        return []
+    used = {name for value in variables.values() for name in referenced_names(value)}
+    return [
+        f"there is no variable {name}, so -e would have no effect; see docs/variables.md"
+        for name in foreign
+        if name not in used
+    ]
 
 
 def foreign_variable_warnings(names: t.Collection[str]) -> list[str]:

@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unkn
     INTERNAL,
     foreign_variable_warnings,
     host_errors,
+    unused_option_errors,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known
 
@@ -124,3 +125,9 @@ def test_the_collections_own_variables_are_accepted() -> None:
 def test_suggestions_and_the_reference_name_real_variables() -> None:
     common = (ROOT / "docs" / "variables.md").read_text().partition("## All variables")[0]
     assert set(re.findall(r"holdfast_\w+", " ".join([common, *GUESSES.values()]))) - known() == set()
+
+
+def test_an_unknown_option_is_refused_unless_a_template_uses_it():
+    given = ["holdfast_dry_run", "holdfast_site", "holdfast_wipe", "colour"]
+    (error,) = unused_option_errors(given, {"holdfast_zone": "{{ holdfast_site }}"})
+    assert error.startswith("there is no variable holdfast_dry_run")
