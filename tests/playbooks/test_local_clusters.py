@@ -59,10 +59,8 @@ def test_two_clusters_run_at_once(tmp_path: pathlib.Path, archive: str, monkeypa
 
         denied = one.play("snapshot", "-e", f"holdfast_token_file={other.shares_file}", fails=True).output
         assert denied.count("permission denied") == 1
-        assert (
-            f"the token in {other.shares_file}. The playbook snapshot needs a valid token with the policy "
-            "holdfast-snapshot" in denied
-        )
+        assert f"the token in {other.shares_file}; this cluster does not know that token" in denied
+        assert "with the policy" not in denied
 
         predicted = one.play("build", "--check", "--diff", "-e", "holdfast_node_log_level=debug").output
         assert '+log_level = "debug"' in " ".join(predicted.split())

@@ -34,7 +34,7 @@ def test_the_text_of_a_server_stays_text(program: str, tmp_path: pathlib.Path) -
 
         old.play("export_config", "-e", f"holdfast_export_file={file}")
         assert "# - identity/group/name/reserved: Ansible cannot" in file.read_text()
-        assert "all in place" in old.play("configure", "-e", f"@{file}", "--check", "--diff")
+        assert "all declared fields match" in old.play("configure", "-e", f"@{file}", "--check", "--diff")
         new.play("configure", "-e", f"@{file}")
         for path in paths:
             field = "policy" if path == paths[0] else "metadata"
