@@ -130,9 +130,11 @@ def test_holdfast_api_supplies_the_options(site: Site) -> None:
         {**other_cluster, "environment": {"VAULT_ADDR": site["n2"].url}},
     ]
     api = site.options("n1", "n2", ca_cert=site.ca, **site.keys)
+    with pytest.raises(AssertionError, match="holdfast_api has unknown keys: timeout"):
+        site.play([bootstrap], holdfast_api=api)
+    del api["timeout"]
     results = site.play([{**task, "run_once": True} for task in tasks], holdfast_api=api)
     assert [results[0]["initialized_url"], results[3]["initialized_url"]] == site.urls("n1", "n2")
-    assert "which are ignored: timeout" in " ".join(site.output.split())
 
 
 def test_new_cluster(site: Site) -> None:
