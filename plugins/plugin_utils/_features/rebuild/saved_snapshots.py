@@ -24,7 +24,7 @@ def choose(inputs: RunInputs, wanted: str) -> str:
     """Return the path of the snapshot that `wanted` means. Raise RaftError unless there is exactly one."""
     directory, cluster = histories.location(inputs)
     try:
-        name = choice.choose(_files(directory), cluster, wanted, time.time())
+        name = choice.choose(_files(directory), cluster, wanted, time.time(), in_use=histories.of_old_home(inputs))
     except Refused as exc:
         unnamed = _never_chosen(inputs, since=0)
         note = f". Never chosen unasked: {', '.join(unnamed)}" if unnamed else ""
@@ -49,7 +49,7 @@ def check_none_is_newer(inputs: RunInputs, chosen_path: str) -> None:
     """Raise RaftError if the controller has a newer snapshot of the cluster than the one from the schedule's target."""
     chosen = SnapshotName.parse(os.path.basename(chosen_path))
     is_named = validation.snapshot_given(inputs) or choice.names_history(inputs.variables.text("holdfast_restore_from"))
-    if not chosen or is_named:
+    if not chosen or is_named or not inputs.schedule:
         return
     directory, cluster = histories.location(inputs)
     saved = names.complete(_files(directory), cluster, time.time())

@@ -201,6 +201,21 @@ def _from_files(
     return Current((), is_known=memory is not None and has_original_snapshot)
 
 
+def of_old_home(inputs: RunInputs) -> str:
+    """Return the history in use if the home is as 0.6.0 has stored it, or else an empty string.
+
+    Its cluster.json has no lineage, and its records of histories name no servers. The last one is then that of the
+    servers in cluster.json.
+    """
+    memory = members.read_if_intact(inputs.paths.mark)
+    if not memory or memory.lineage is not None or not have_common_url(memory.servers, inputs.api()["url"]):
+        return ""
+    directory, cluster = location(inputs)
+    ancestors = history.derived_ancestors(_listed(directory), cluster, memory.cluster_id)
+    history_id = history.id_of(history.newest_descendant((), ancestors))
+    return history_id if history_id and not _servers_of(inputs, memory.cluster_id, history_id) else ""
+
+
 def _possible_histories(inputs: RunInputs, cluster_id: str, servers: set[str]) -> dict[str, set[str]]:
     """Return the ancestors of each history on the controller, unless its record names only other servers."""
     directory, cluster = location(inputs)
