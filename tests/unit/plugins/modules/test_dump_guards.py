@@ -165,7 +165,7 @@ def test_tables_are_dropped_only_with_their_unseal_keys(database, present, key_c
 
 @pytest.mark.parametrize("state", ["saved", "restored"])
 def test_a_periodic_token_is_renewed_before_a_dump(database, state):
-    database.cluster.about_token = {"renewable": True, "period": 10**10, "ttl": 100}
+    database.cluster.about_token = {"renewable": True, "period": 10**10, "creation_ttl": 10**10, "ttl": 100}
     options = {"connection_url": "postgres://127.0.0.1/a", "path": str(database.dump), "state": state}
     options = database.lab.params(database.cluster, shares=database.cluster.shares, **options)
     for check_mode, ttl in ((True, 100), (False, 10**10)):

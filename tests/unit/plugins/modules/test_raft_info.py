@@ -409,6 +409,8 @@ def test_any_error_but_a_missing_permission_is_a_finding(lab, monkeypatch, path)
     monkeypatch.setattr(raft_info_module, "AUTOPILOT_TIMEOUT_S", 0.01)
     monkeypatch.setattr(present, "RETRY_DELAY_S", 0)
     options = lab.params(lab.cluster("n1"), read_snapshot=True)
+    # The fake would also deny the help of that path, which a real server gives to every valid token.
+    monkeypatch.setattr(raft_info_module.api_token, "is_known", lambda _client: True)
     respond(monkeypatch, lab.nodes["n1"], {path: (403, ["permission denied"])})
     assert run(options)["findings"] == []
     respond(monkeypatch, lab.nodes["n1"], {path: (500, ["something new"])})

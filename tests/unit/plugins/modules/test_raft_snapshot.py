@@ -792,10 +792,10 @@ def test_a_token_is_renewed_when_it_is_used(lab: Lab, cluster: FakeCluster, path
         cluster.about_token = {"renewable": True, "period": 3600, "creation_ttl": 100, "ttl": left}
         run(wish)
         assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == renewed
-    # Renewal cannot prevent this token from expiring.
+    # So is a login's token, which has no period.
     cluster.about_token = {"renewable": True, "creation_ttl": 100, "ttl": 40}
     run(wish)
-    assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == 1
+    assert sum(node.requests.count(("PUT", "auth/token/renew-self")) for node in lab.nodes.values()) == 2
 
 
 def test_shares_are_tried_without_a_server(lab: Lab, cluster: FakeCluster, path: pathlib.Path) -> None:

@@ -20,13 +20,14 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test
 
 GIVEN = {"version": "0.1.0-1f2e3d4c", "extras": [], "path": "", "tls": True, "ca": True}
 PYTHON = json.dumps({"version": [3, 11, 2], "soabi": "cpython-311-x86_64-linux-gnu", "target": "", "places": []})
-# The hashes of released versions. Change one only if all servers are meant to restart.
+# The hashes of released versions, except that a systemd unit also forbids swap.
+# Change one only if all servers are meant to restart.
 RECORDED = [
-    ({}, "83d70dd021567fe851fd47b76ba17cdbfff22c2d1f461b4db27edb760bb92b61-4f53cda1"),
+    ({}, "b959f683fe581fad85fc52fb32a05e50cc8a92fcb75b2dd322b0fb6a01289c52-4f53cda1"),
     ({"service_manager": "process"}, "22bcb4491efe0104124ea99d71b7444162e6fd5a25aa9a063280e1cd4cc3b329-4f53cda1"),
     (
         {"_given": {**GIVEN, "tls": False, "ca": False}},
-        "8866c3bef11c55e5afc8080c1d5ff3bf05308409aa32299419749c34c39d05df-4f53cda1",
+        "107e4e2a785d6ffd1cb644b06568141ba959d1711780dda26a3e7e8e59afb061-4f53cda1",
     ),
     (
         {
@@ -37,7 +38,7 @@ RECORDED = [
             "user": "vault",
             "group": "secrets",
         },
-        "4a01f1aea0ccb33b9eb3a5111b5e04162b906451fe36010722aad0f12c1de50d-4f53cda1",
+        "225788bbccba6d63f756e457413bdf44d2bdcd798c9ef81cc0b0043fe8a5e77b-4f53cda1",
     ),
     (
         {
@@ -50,7 +51,7 @@ RECORDED = [
             "log_format": "standard",
             "tls_min_version": "tls12",
         },
-        "4a6306a4811b626ea5806897c3e502f08139db38cc2fd1cd753094550f2947dc-4f53cda1",
+        "8d45d2caf89a123a8376edbb0344020dc104e77b004bc8c85a0b4777143358ba-4f53cda1",
     ),
     (
         {
@@ -59,7 +60,7 @@ RECORDED = [
             "service_environment": {"A": "b"},
             "_given": {**GIVEN, "extras": ["mdns"]},
         },
-        "152dfb4b73febf7eed06e89d45fa03c5813dd8d77a6d51067ebdb84c5b87756d-24755fd6",
+        "1c0ac073329b94df206a521e8da04e06e266345767a6a508b47099d60805073a-24755fd6",
     ),
     (
         {
@@ -67,7 +68,7 @@ RECORDED = [
             "postgresql_url": "postgres://u:p@h/n",
             "ha_storage_settings": {"performance_multiplier": 2},
         },
-        "27e8509d556a681ff81e2f998ab169ae600a115a6a1d551d3deb75afd5f5b77f-4f53cda1",
+        "a13d5fb7865fada474605bb43f8ff3066660bd50181b14b5cf456ae3a70ef534-4f53cda1",
     ),
 ]
 

@@ -474,7 +474,8 @@ def test_shrink_warns_about_data_that_stays(
     ],
 )
 def test_the_hosts_that_may_run_a_drill(given: dict[str, t.Any], inspecting: list[str]) -> None:
-    assert drill.read_drill(run_inputs("drill", **given), Servers(), {}) == {"no_drill": "", "inspecting": inspecting}
+    plan = drill.read_drill(run_inputs("drill", **given), Servers(), {})
+    assert plan == {"no_drill": "", "inspecting": inspecting, "listing": {"directory": "", "hosts": []}}
 
 
 @pytest.mark.parametrize("given", [{"holdfast_storage": "postgresql"}, {"holdfast_leave_sealed": True}])
