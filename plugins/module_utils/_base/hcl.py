@@ -16,6 +16,7 @@ import typing as t
 
 from .errors import RaftError
 from .hcl_scanner import INTERPOLATION, Scanner, Token
+from .reading import without_mark
 
 MIN_SECRET_LENGTH = 4  # Masking shorter values would make messages unreadable.
 MAX_DEPTH = 50
@@ -289,7 +290,7 @@ def _unescaped(text: str) -> str:
 
 def normalized(text: str | None) -> str:
     """Return the text without a byte order mark, Windows line endings and blank space at its end."""
-    return (text or "").lstrip("\ufeff").replace("\r\n", "\n").rstrip()
+    return without_mark(text or "").replace("\r\n", "\n").rstrip()
 
 
 def parse(text: str | None) -> Body:

@@ -2,14 +2,35 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Hashing of files, and parsing of text that may not be JSON."""
+"""Decoding and hashing of files, and parsing of text that may not be JSON."""
 
 from __future__ import annotations
 
+import codecs
 import hashlib
 import json
 import os
 import typing as t
+
+
+def decode(content: bytes, errors: str = "replace") -> str:
+    """Return the text of a user's file in UTF-8 or UTF-16, without its byte order mark.
+
+    What counts in these files is ASCII, so a note in another encoding is no error.
+    """
+    return without_mark(content.decode(json.detect_encoding(content), errors))
+
+
+def without_mark(text: str) -> str:
+    """Drop the byte order mark from the start of a text, which Ansible's lookups keep."""
+    return text.lstrip("\ufeff")
+
+
+def encode_like(text: str, model: bytes) -> bytes:
+    """Return `text` in the encoding of `model`. This reverses `decode(model, "surrogateescape")`."""
+    if model.startswith(codecs.BOM_UTF16_BE):  # The codec utf-16 writes this machine's byte order.
+        return codecs.BOM_UTF16_BE + text.encode("utf-16-be", "surrogateescape")
+    return text.encode(json.detect_encoding(model), "surrogateescape")
 
 
 def file_digest(path: str | os.PathLike[str], algorithm: str = "sha256") -> str:

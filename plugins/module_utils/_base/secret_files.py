@@ -10,7 +10,6 @@ any other module on the controller calls it through a socket.
 
 from __future__ import annotations
 
-import contextlib
 import json
 import os
 import re
@@ -19,6 +18,7 @@ import typing as t
 
 from .durable import write_credential
 from .errors import KeyStoreError
+from .reading import decode
 
 VAULT_HEADER = b"$ANSIBLE_VAULT;"
 HEAD_BYTES = 8192  # The start of a file, in which its header is looked for.
@@ -133,22 +133,6 @@ def same_content(first: str, second: str) -> bool:
         return False
 
 
-@contextlib.contextmanager
-def plaintext_path(path: str) -> t.Iterator[str]:
-    """Yield a path from which a library can read a small file's plaintext once. It is a pipe, if that is encrypted."""
-    if not is_encrypted(path):
-        yield path
-        return
-    plaintext = read(path)
-    read_end, write_end = os.pipe()
-    with open(read_end, "rb"):
-        with open(write_end, "wb", buffering=0) as stream:
-            os.set_blocking(write_end, False)
-            if stream.write(plaintext) != len(plaintext):
-                raise KeyStoreError(f"{path} is too large for a key file; give a file that has only the key")
-        yield f"/dev/fd/{read_end}"
-
-
 def _encrypted_like(model: str, plaintext: bytes) -> bytes:
     """Return `plaintext` in the form of the file `model`. A ciphertext is returned only after it has been decrypted."""
     if not is_encrypted(model):
@@ -171,7 +155,7 @@ def _holds_ciphertext(content: bytes) -> bool:
 
 def _ciphertext(content: bytes) -> bytes:
     """Return an encrypted file's content as `ansible-vault encrypt` writes it. Raises KeyStoreError."""
-    if CONFLICT_MARKER.search(_text(content)):
+    if CONFLICT_MARKER.search(decode(content)):
         raise KeyStoreError("it is damaged by the conflict markers of a merge; restore it from git or a backup")
     header, *lines = _unwrapped_lines(content)
     if any(line.startswith(VAULT_HEADER) or b": " in line for line in lines):
@@ -180,13 +164,8 @@ def _ciphertext(content: bytes) -> bytes:
 
 
 def _unwrapped_lines(content: bytes) -> list[bytes]:
-    lines = (line.strip() for line in _text(content).splitlines())
+    lines = (line.strip() for line in decode(content).splitlines())
     return [line.encode() for line in lines if not WRAPPING.fullmatch(line)]
-
-
-def _text(content: bytes) -> str:
-    """Decode UTF-8 or UTF-16, without a byte order mark."""
-    return content.decode(json.detect_encoding(content), "replace")
 
 
 def _head(path: str) -> bytes:

@@ -14,6 +14,7 @@ import os
 import re
 import time
 
+from .._base import pem
 from .configuration import config
 
 LOST_AND_FOUND = "lost+found"  # exists at the root of many file systems, and is not node data
@@ -91,11 +92,7 @@ def text_of(path: str | os.PathLike[str], newline: str | None = "") -> str:
 
 def certificates(path: str) -> str:
     """Return only the certificates in a PEM file, without keys or other content."""
-    return only_certificates(text_of(path))
-
-
-def only_certificates(pem: str) -> str:
-    return "\n".join(re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL))
+    return pem.read(path).strip()
 
 
 def start_time(pid: int) -> float:

@@ -10,13 +10,16 @@ help.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import ssl
+import tempfile
 import typing as t
 
+from .._base import pem, secret_files
 from .._base.errors import RaftError
-from .._base.secret_files import plaintext_path
+from .._base.reading import decode
 
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
 # the file names from `openssl rehash`; OpenSSL ignores others in a CA directory
@@ -77,8 +80,7 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
         raise BadFile(option, f"{place} holds an encrypted key; {remedy}")
 
     try:
-        with plaintext_path(certificate) as certificate_path, plaintext_path(key or certificate) as key_path:
-            context.load_cert_chain(certificate_path, key_path, refuse)
+        load_pair(context, certificate, key, refuse)
     except ssl.SSLError as exc:
         if not _has_certificates(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), certificate):
             option = "client_cert"
@@ -90,6 +92,33 @@ def identify(context: ssl.SSLContext, certificate: str, key: str | None) -> None
         else:
             reason = f"{place} holds no private key in PEM; name the key's file with client_key"
         raise BadFile(option, reason) from None
+
+
+def load_cas(context: ssl.SSLContext, path: str) -> None:
+    """Make `context` trust the certificates in a file. Raises OSError, which includes ssl.SSLError."""
+    if certificates := pem.only(decode(secret_files.read(path))):
+        context.load_verify_locations(cadata=certificates)
+    else:  # Only OpenSSL reads a TRUSTED CERTIFICATE.
+        context.load_verify_locations(cafile=path)
+
+
+def load_pair(context: ssl.SSLContext, certificate: str, key: str | None, password: t.Callable[[], str] = str) -> None:
+    """Load a certificate and its key, which may be in one file. Raises OSError, which includes ssl.SSLError."""
+    with _blocks_of(certificate, pem.CERTIFICATE) as chain_path, _blocks_of(key or certificate, pem.KEY) as key_path:
+        context.load_cert_chain(chain_path, key_path, password)
+
+
+def _blocks_of(path: str, kind: tuple[str, ...]) -> t.ContextManager[str]:
+    return unnamed_file(pem.only(decode(secret_files.read(path)), kind))
+
+
+@contextlib.contextmanager
+def unnamed_file(text: str) -> t.Iterator[str]:
+    """Provide a path from which OpenSSL can read `text`. No file is left behind, and on Linux none reaches a disk."""
+    with open(os.memfd_create("pem"), "w+b") if hasattr(os, "memfd_create") else tempfile.TemporaryFile() as stream:
+        stream.write(text.encode())
+        stream.seek(0)
+        yield f"/dev/fd/{stream.fileno()}"
 
 
 def verifying_context() -> ssl.SSLContext:
@@ -120,7 +149,7 @@ def served_chain(stream: ssl.SSLSocket) -> str:
 def _has_certificates(context: ssl.SSLContext, path: str) -> bool:
     """Load the certificates in `path` into `context` as trusted, and return whether there were any."""
     try:
-        context.load_verify_locations(cafile=path)
+        load_cas(context, path)
     except ssl.SSLError:
         return False
     return True

@@ -57,7 +57,7 @@ class Members(t.NamedTuple):
 def read(path: str) -> Members | None:
     """Return the record, or None if there is none. Raise ValueError if it is damaged."""
     try:
-        with open(path, encoding="utf-8-sig") as stream:
+        with open(path, "rb") as stream:
             fields = json.load(stream)
         members = Members(fields["name"], fields["cluster_id"], list(map(str, fields["servers"])))
         if "wiped" in fields:

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from holdfast import decoding
 from holdfast.core.core import HoldfastCore
 from holdfast.core.paths import Paths
 from holdfast.core.pipeline.mount_request import normalize_for_acl
@@ -63,7 +64,7 @@ async def _write_policy(core: HoldfastCore, request: Request) -> Response | None
 
 async def _store_policy(core: HoldfastCore, request: Request) -> list[str]:
     data = request.data
-    text = fields.string(data, "policy").removeprefix("\N{BYTE ORDER MARK}")
+    text = decoding.without_mark(fields.string(data, "policy"))
     for name in ("ttl", "expiration"):
         if data.get(name):
             raise ApiError(400, f"{name} of a policy is not supported; leave it out")

@@ -15,7 +15,7 @@ from urllib.parse import quote, unquote, urlencode, urljoin, urlsplit
 import click
 import urllib3
 
-from holdfast import durations
+from holdfast import durations, pem
 from holdfast.cli import curl, local_server, text_files
 from holdfast.cli.proxy import proxy_for
 from holdfast.logical import numbers
@@ -25,7 +25,7 @@ _DEFAULT_ADDRESS = "https://127.0.0.1:8200"
 _REDIRECTS = (301, 302, 307, 308)
 _CHUNK_BYTES = 256 * 1024
 _ENVELOPE = {"request_id", "lease_id", "lease_duration", "renewable", "data", "warnings", "auth", "wrap_info"}
-_CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
+
 _UNKNOWN_ISSUER = (18, 19, 20, 21)  # OpenSSL's X509_V_ERR_… codes
 _PREFLIGHT = "sys/internal/ui/mounts/"  # This request only determines the path of the next one.
 _HEADER = re.compile(r"(?!x-vault-)[\w-]+=[ -~]*", re.ASCII | re.IGNORECASE)
@@ -391,14 +391,18 @@ def _tls_context(settings: Settings) -> ssl.SSLContext:
 
     Raise OSError or ValueError if they cannot be read.
     """
-    if settings.ca_cert or not (settings.ca_bytes or settings.ca_path):
-        return ssl.create_default_context(cafile=settings.ca_cert or None)
+    if not (settings.ca_cert or settings.ca_bytes or settings.ca_path):
+        return ssl.create_default_context()
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if settings.ca_cert:
+        pem.load_cas(context, settings.ca_cert)
+        return context
     if settings.ca_bytes:
-        contents = [os.fsencode(settings.ca_bytes)]
+        certificates = pem.blocks(settings.ca_bytes, pem.CERTIFICATE)
     else:
-        contents = [path.read_bytes() for path in sorted(Path(settings.ca_path).rglob("*")) if path.is_file()]
-    found = dict.fromkeys(block.decode() for content in contents for block in _CERTIFICATE.findall(content))
-    return ssl.create_default_context(cadata="\n".join(found) or "there is none")
+        certificates = pem.certificates_below(Path(settings.ca_path))
+    context.load_verify_locations(cadata="".join(certificates))
+    return context
 
 
 def _tls(settings: Settings) -> dict[str, Any]:
@@ -415,7 +419,7 @@ def _tls(settings: Settings) -> dict[str, Any]:
         context.verify_mode = ssl.CERT_NONE
     if settings.client_cert:
         try:
-            context.load_cert_chain(settings.client_cert, settings.client_key or None, password=lambda: b"")
+            pem.load_pair(context, settings.client_cert, settings.client_key or settings.client_cert)
         except (OSError, ValueError) as error:
             # OpenSSL's own messages, such as "PEM lib", do not say what is wrong.
             reason = "they are not a PEM certificate and its unencrypted key"

@@ -6,6 +6,7 @@ from __future__ import annotations
 import contextlib
 from pathlib import Path
 
+from holdfast import decoding, pem
 from holdfast.hcl.block import labelled
 from holdfast.hcl.errors import ConfigError
 from holdfast.hcl.parser import parse_hcl
@@ -22,7 +23,7 @@ def settings() -> dict[str, str]:
     found = list(FOLDER.glob("*/holdfast.hcl"))
     path = found[0] if len(found) == 1 else FOLDER / "default" / "holdfast.hcl"
     try:
-        configuration = parse_hcl(path.read_text(encoding="utf-8"), str(path))
+        configuration = parse_hcl(decoding.decode(path.read_bytes(), path), str(path))
         listeners = [block for _, block in labelled(configuration, "listener", "type")]
     except (OSError, ValueError, ConfigError):
         return {}
@@ -36,5 +37,5 @@ def settings() -> dict[str, str]:
 
 def _text(path: Path) -> str:
     with contextlib.suppress(OSError, ValueError):
-        return path.read_text(encoding="utf-8")
+        return pem.read(path)
     return ""

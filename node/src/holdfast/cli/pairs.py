@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from typing import Any
 
@@ -51,6 +52,11 @@ def _whole(word: str) -> dict[str, Any]:
     content, name = _read(word)
     try:
         found = numbers.decode(text_files.decode(content, name).encode())
+    except json.JSONDecodeError as error:
+        place = f"line {error.lineno}, column {error.colno}"
+        raise click.ClickException(
+            f"{name} is not valid JSON at {place}: {error.msg}. JSON allows no comments and no trailing commas"
+        ) from None
     except ValueError:
         found = None
     if not isinstance(found, dict):

@@ -7,6 +7,7 @@ from typing import Any
 
 import click
 
+from holdfast import decoding, pem
 from holdfast.cli import stdio, text_files
 from holdfast.cli.client import Client, ClientError
 from holdfast.cli.convert import convert
@@ -27,8 +28,8 @@ def raft() -> None:
 def _pem(value: str | None) -> str:
     """Return PEM text that is given directly or as `@file`."""
     if value and value.startswith("@"):
-        return text_files.read(value[1:])
-    return value or ""
+        value = decoding.decode_among_notes(text_files.read_bytes(value[1:])).replace("\r\n", "\n")
+    return pem.only(value or "")
 
 
 @raft.command("join", short_help="Join a server to a cluster.")

@@ -12,6 +12,7 @@ from typing import Any
 
 import click
 
+from holdfast import decoding
 from holdfast.cli import stdio, text_files
 from holdfast.cli.client import Client
 from holdfast.cli.flags import Command
@@ -97,8 +98,9 @@ def _armoured(path: Path | None) -> str:
     """Read a PGP key from an armored or binary file, in the form that the API takes."""
     if path is None:
         return ""
-    data = text_files.without_mark(text_files.read_bytes(path), str(path))
-    return data.decode().strip() if data.isascii() else base64.b64encode(data).decode()
+    content = text_files.read_bytes(path)
+    text = decoding.decode_among_notes(content)
+    return text.strip() if text.isascii() or "-----BEGIN PGP" in text else base64.b64encode(content).decode()
 
 
 def _decode(encoded: str, otp: str) -> str:

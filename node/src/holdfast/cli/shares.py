@@ -9,13 +9,14 @@ from pathlib import Path
 
 import click
 
-from holdfast.cli import stdio, text_files
+from holdfast import decoding
+from holdfast.cli import stdio
 
 # The body of an armored public key, between its headers and its checksum.
 _ARMOUR = re.compile(
-    rb"-----BEGIN PGP PUBLIC KEY BLOCK-----.*?\n\s*\n([A-Za-z0-9+/\s]+=?=?)\s*(?:=[\w+/]{4}\s*)?-----END", re.DOTALL
+    r"-----BEGIN PGP PUBLIC KEY BLOCK-----.*?\n\s*\n([A-Za-z0-9+/\s]+=?=?)\s*(?:=[\w+/]{4}\s*)?-----END", re.DOTALL
 )
-_BASE64 = re.compile(rb"[A-Za-z0-9+/\s]+=?=?\s*")
+_BASE64 = re.compile(r"[A-Za-z0-9+/\s]+=?=?\s*")
 
 
 def public_key(file: str) -> str:
@@ -24,12 +25,12 @@ def public_key(file: str) -> str:
         content = Path(file.strip().removeprefix("@")).read_bytes()
     except OSError as error:
         raise click.ClickException(f"cannot read {file}: {error.strerror}; nothing was changed") from None
-    content = text_files.without_mark(content, file)
-    if armour := _ARMOUR.search(content):
-        content = armour[1]
-    elif not _BASE64.fullmatch(content):
+    text = decoding.decode_among_notes(content)
+    if armour := _ARMOUR.search(text):
+        text = armour[1]
+    elif not _BASE64.fullmatch(text):
         return base64.b64encode(content).decode()
-    return b"".join(content.split()).decode()
+    return "".join(text.split())
 
 
 def show_keys(text: str) -> None:

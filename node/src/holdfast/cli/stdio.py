@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import codecs
 import os
 import sys
 from typing import TextIO
@@ -28,8 +27,8 @@ def read_line() -> str:
     it.
     """
     line = read_bytes(line=True)
-    if line.startswith(codecs.BOM_UTF16_LE):
-        line = line.removesuffix(b"\n")  # This is only the first byte of the line end.
+    if len(line) % 2:  # In UTF-16, this is only the first byte of the line end.
+        line = line.removesuffix(b"\n")
     return text_files.decode(line, NAME).strip()
 
 

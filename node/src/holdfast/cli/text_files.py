@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Decoding of text that was saved as UTF-8, or as UTF-16 with a byte order mark, as PowerShell does."""
+"""The files that commands read, and their errors."""
 
 from __future__ import annotations
 
-import codecs
 import contextlib
 import re
 import warnings
@@ -11,8 +10,7 @@ from pathlib import Path
 
 import click
 
-_UTF16_MARKS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
-_WITHOUT_CONTROL_CHARACTERS = re.compile(r"[^\x00-\x08\x0e-\x1f]+")
+from holdfast import decoding
 
 
 def read_bytes(file: str | Path) -> bytes:
@@ -30,27 +28,29 @@ def read(file: str | Path) -> str:
 
 def decode(content: bytes, source: str) -> str:
     """Return the text without its byte order mark, or raise ClickException."""
-    text = _text(content)
-    if text is None:
-        raise click.ClickException(f"{source} is not text in UTF-8 or UTF-16: save it as UTF-8")
-    return text
+    try:
+        return decoding.decode(content, source)
+    except decoding.NotText as error:
+        raise click.ClickException(str(error)) from None
 
 
 def decode_value(content: bytes, source: str) -> str:
     """Return the text of a value. Leave UTF-8 exactly as it is, because a stored file must come back unchanged."""
-    text = _text(content)
-    if text is None:
-        raise click.ClickException(f"{source} is not text: {_advice_for_binary(content)}")
-    if content.startswith(_UTF16_MARKS):
+    if decoding.is_marked_utf16(content):
+        text = decode(content, source)
         click.echo(f"WARNING! {source} is UTF-16, and is sent as UTF-8.", err=True)
         return text
-    if content.startswith(codecs.BOM_UTF8):
+    try:
+        text = content.decode()
+    except UnicodeDecodeError:
+        raise click.ClickException(f"{source} is not text: {_advice_for_binary(content)}") from None
+    if text != decoding.without_mark(text):
         click.echo(
             f"WARNING! {source} begins with a byte order mark, which is sent as part of the value. "
             "To avoid that, save it as UTF-8 without a BOM.",
             err=True,
         )
-    return content.decode()
+    return text
 
 
 def _advice_for_binary(content: bytes) -> str:
@@ -68,21 +68,3 @@ def _advice_for_binary(content: bytes) -> str:
             load(content)
             return f"it is {kind} in DER, so convert it to PEM with openssl {command} -inform der -in FILE"
     return "save it as UTF-8, or encode binary data with base64"
-
-
-def without_mark(content: bytes, source: str) -> bytes:
-    """Convert text with a byte order mark to plain UTF-8, and return anything else as it is."""
-    if content.startswith((codecs.BOM_UTF8, *_UTF16_MARKS)):
-        return decode(content, source).encode()
-    return content
-
-
-def _text(content: bytes) -> str | None:
-    try:
-        if not content.startswith(_UTF16_MARKS):
-            return content.decode("utf-8-sig")
-        text = content.decode("utf-16")
-    except UnicodeDecodeError:
-        return None
-    # UTF-32 and binary data can begin with the same two bytes.
-    return text if _WITHOUT_CONTROL_CHARACTERS.fullmatch(text) else None

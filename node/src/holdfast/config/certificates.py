@@ -13,6 +13,7 @@ from cryptography import x509
 from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 
+from holdfast import pem
 from holdfast.config.tree import Config
 from holdfast.hcl.errors import ConfigError
 
@@ -36,7 +37,6 @@ _UNUSABLE_FORMATS = (
         "has a passphrase, and no server can ask for it: openssl pkey -in {0} -out NEW",
     ),
     (r"^-----BEGIN OPENSSH PRIVATE KEY-", "has the form of OpenSSH, which no server reads"),
-    (r"^(?!\xef\xbb\xbf-)[^-\n]+-----BEGIN ", "is indented or quoted, and each line of PEM must begin at the left"),
 )
 
 
@@ -52,12 +52,12 @@ def with_certificates(config: Config) -> Config:
         if listener.tls_disable:
             continue
         try:
-            ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER).load_cert_chain(certificate, key, password=lambda: b"")
+            pem.load_pair(ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), certificate, key)
         except (OSError, ValueError):  # This includes ssl.SSLError.
             if reason := _reason(certificate, key):
                 raise ConfigError(f"cannot use tls_cert_file {certificate} with tls_key_file {key}: {reason}") from None
         else:
-            chain = _certificates(Path(certificate).read_bytes())
+            chain = _certificates(pem.read(certificate).encode())
             if anchors and chain and (missing := _missing_issuer(chain, anchors)):
                 warnings.append(
                     f'{certificate} lacks the certificate of "{missing}", which must follow the server\'s own: clients '
@@ -70,7 +70,7 @@ def with_certificates(config: Config) -> Config:
 def _reason(certificate: str, key: str) -> str:
     """Explain why OpenSSL rejects this certificate file and key file, or return "" if no cause is found."""
     try:
-        contents = {path: Path(path).read_bytes() for path in (certificate, key)}
+        contents = {path: _content(path) for path in (certificate, key)}
     except OSError:
         return ""
     chain = _certificates(contents[certificate])
@@ -93,9 +93,14 @@ def _reason(certificate: str, key: str) -> str:
     return f"the key in {key} does not belong to a certificate in {certificate}" if chain else ""
 
 
-def _certificates(pem: bytes) -> list[x509.Certificate]:
+def _content(path: str) -> bytes:
+    """Return a file's PEM blocks or, if it has none, its bytes."""
+    return "".join(pem.blocks(pem.read(path))).encode() or Path(path).read_bytes()
+
+
+def _certificates(content: bytes) -> list[x509.Certificate]:
     try:
-        return x509.load_pem_x509_certificates(pem)
+        return x509.load_pem_x509_certificates(content)
     except ValueError:
         return []
 

@@ -8,6 +8,7 @@ import os
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from holdfast import decoding
 from holdfast.config.build import build, build_seals, fold
 from holdfast.config.tree import Config
 from holdfast.config.validate import validate
@@ -73,11 +74,11 @@ def _read(path: Path) -> Block:
 
 def _read_file(path: Path) -> Block:
     try:
-        text = path.read_text(encoding="utf-8")
+        text = decoding.decode(path.read_bytes(), path)
     except OSError as error:
         raise ConfigError(f"cannot read the configuration {path}: {error.strerror}") from None
-    except UnicodeDecodeError:
-        raise ConfigError(f"{path}: the file is not UTF-8 text") from None
+    except decoding.NotText as error:
+        raise ConfigError(str(error)) from None
     return fold(parse_json(text, str(path)) if text.lstrip()[:1] in ("{", "[") else parse_hcl(text, str(path)))
 
 

@@ -3,12 +3,12 @@
 
 from __future__ import annotations
 
-import codecs
 import json
 import re
 from dataclasses import dataclass, field
 from typing import Any
 
+from holdfast import decoding
 from holdfast.barrier.memory import Key
 from holdfast.convert.report import ConversionError
 from holdfast.core.seal.shares import parse_share
@@ -30,9 +30,7 @@ class Credentials:
 
 def parse(data: bytes) -> Credentials:
     """Parse one unseal key per line, or the output of `operator init` in any format. Raises ConversionError."""
-    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    codec = "utf-16" if is_utf16 else "utf-8-sig"
-    text = _COLOUR.sub("", data.decode(codec, "replace")).strip()
+    text = _COLOUR.sub("", decoding.decode_among_notes(data)).strip()
     if not text.startswith("{"):
         return Credentials(_shares(_ROOT_TOKEN.sub("", text)), _ROOT_TOKEN.findall(text))
     try:

@@ -16,6 +16,7 @@ from urllib.parse import urlsplit
 
 import yaml
 
+from holdfast import decoding, pem
 from holdfast.discovery.types import DiscoveryError
 
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -182,7 +183,7 @@ def _text(path: Path, subject: str) -> str:
     try:
         with open(path, "rb", opener=lambda name, flags: os.open(name, flags | os.O_NONBLOCK)) as file:
             data = file.read(_MAX_FILE + 1) if stat.S_ISREG(os.fstat(file.fileno()).st_mode) else b""
-        text = data.decode()
+        text = decoding.decode(data, path)
     except OSError as error:
         raise DiscoveryError(f"{subject} cannot be read: {path}: {error.strerror}") from None
     except ValueError:
@@ -195,7 +196,7 @@ def _text(path: Path, subject: str) -> str:
 def _context(ca: str, subject: str) -> ssl.SSLContext:
     """Return a TLS context that trusts only `ca`, or the system's CAs if it is empty."""
     try:
-        context = ssl.create_default_context(cadata=ca or None)
+        context = ssl.create_default_context(cadata=pem.only(ca, pem.CERTIFICATE) or None)
     except (ssl.SSLError, ValueError):
         raise DiscoveryError(f"{subject} is not a PEM certificate") from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
@@ -214,7 +215,7 @@ def _load_pair(context: ssl.SSLContext, certificate: str, key: str, path: Path) 
         pair = Path(directory) / "pair.pem"
         descriptor = os.open(pair, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
         with os.fdopen(descriptor, "w") as file:
-            file.write(f"{certificate.strip()}\n{key.strip()}\n")
+            file.write(f"{pem.only(certificate).strip()}\n{pem.only(key).strip()}\n")
         try:
             # An empty password keeps OpenSSL from prompting for that of an encrypted key.
             context.load_cert_chain(pair, password=bytes)

@@ -11,11 +11,11 @@ import ssl
 import time
 from collections.abc import Iterator, Sequence
 from email.utils import formatdate
-from pathlib import Path
 
 from uvicorn.config import Config as UvicornConfig
 from uvicorn.server import ServerState
 
+from holdfast import pem
 from holdfast.core.metrics import earliest_expiry
 from holdfast.http.accept import Acceptor, ConnectionSlots
 from holdfast.http.app import Application
@@ -115,7 +115,7 @@ class HttpServer:
     def _load_certificate(self) -> ssl.SSLContext:
         context = server_context(self.listener)
         with contextlib.suppress(OSError):
-            self.certificate_end = earliest_expiry(Path(self.listener.tls_cert_file).read_bytes())
+            self.certificate_end = earliest_expiry(pem.read(self.listener.tls_cert_file).encode())
         return context
 
     @property

@@ -10,7 +10,6 @@ import ssl
 import sys
 from contextvars import ContextVar
 from itertools import accumulate
-from pathlib import Path
 from typing import Any
 
 from cryptography import x509
@@ -18,6 +17,7 @@ from cryptography.exceptions import UnsupportedAlgorithm
 from cryptography.hazmat.primitives import serialization
 from cryptography.x509.oid import NameOID
 
+from holdfast import pem
 from holdfast.http.listener import Listener
 
 _VERSIONS = {"tls12": ssl.TLSVersion.TLSv1_2, "tls13": ssl.TLSVersion.TLSv1_3}
@@ -82,7 +82,7 @@ def server_context(listener: Listener) -> ssl.SSLContext:
     _load_chain(context, listener)
     if listener.tls_client_ca_file and not listener.tls_disable_client_certs:
         try:
-            context.load_verify_locations(cafile=listener.tls_client_ca_file)
+            pem.load_cas(context, listener.tls_client_ca_file)
         except (OSError, ssl.SSLError) as error:
             raise TlsError(f"cannot use tls_client_ca_file {listener.tls_client_ca_file}: {_reason(error)}") from None
         # As in Go, any certificate in the file is a trust anchor.
@@ -155,8 +155,7 @@ def cipher_names(text: str) -> str:
 
 def _load_chain(context: ssl.SSLContext, listener: Listener) -> None:
     try:
-        # Without a password function OpenSSL would ask on the terminal for the password of an encrypted key.
-        context.load_cert_chain(listener.tls_cert_file, listener.tls_key_file, password=lambda: b"")
+        pem.load_pair(context, listener.tls_cert_file, listener.tls_key_file)
     except (OSError, ssl.SSLError, ValueError) as error:
         files = f"tls_cert_file {listener.tls_cert_file} with tls_key_file {listener.tls_key_file}"
         reason = explain(listener.tls_cert_file, listener.tls_key_file) or _reason(error)
@@ -170,20 +169,17 @@ def _reason(error: Exception) -> str:
 
 
 _ENCRYPTED = re.compile(rb"^-----BEGIN ENCRYPTED PRIVATE KEY-----|^Proc-Type: 4,ENCRYPTED", re.MULTILINE)
-_INDENTED = re.compile(rb"^[ \t]+-----BEGIN ", re.MULTILINE)
 
 
 def explain(certificate: str, key: str) -> str:
     """Return why a TLS certificate file and key file cannot be used together, or "" if no cause is found."""
     try:
-        contents = {path: Path(path).read_bytes() for path in (certificate, key)}
+        contents = {path: pem.read(path).encode() for path in (certificate, key)}
     except OSError:
         return ""
     for path, data in contents.items():
         if b"-----BEGIN " not in data:
             return f"{path} is not PEM, which begins with -----BEGIN: convert it with openssl"
-        if _INDENTED.search(data):
-            return f"the lines of {path} are indented, and PEM must not be"
     if _ENCRYPTED.search(contents[key]):
         return f"{key} is encrypted, and a server cannot ask for a passphrase: openssl pkey -in {key} -out NEW"
     try:

@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urljoin, urlsplit
 
+from holdfast import pem
 from holdfast.remote.incomplete import INCOMPLETE, ends_in_headers, is_malformed
 
 _REDIRECTS = (301, 302, 307, 308)
@@ -121,10 +122,11 @@ class TlsMaterial:
         ):
             if len(text) > most:
                 raise TlsMaterialError(f"{self.prefix}{name} has more than {most} characters")
-        if self.cert and not _plain_key(self.key):
+        key_text = pem.only(self.key)
+        if self.cert and not _plain_key(key_text):
             raise TlsMaterialError(self.prefix + (_NO_KEY if "BEGIN CERTIFICATE" in self.cert else _NO_CERTIFICATE))
         with tempfile.TemporaryDirectory(prefix="holdfast-") as folder:  # mode 0700, and deleted at once
-            trusted = self.ca if self.ca.strip() else self.directory_cas
+            trusted = pem.only(self.ca, pem.CERTIFICATE) if self.ca.strip() else self.directory_cas
             try:
                 context = ssl.create_default_context(cafile=_file(folder, "ca.pem", trusted) if trusted else None)
             except ssl.SSLError:
@@ -134,7 +136,8 @@ class TlsMaterial:
                 ssl.VERIFY_X509_TRUSTED_FIRST | ssl.VERIFY_X509_PARTIAL_CHAIN
             )  # any given certificate is a trust anchor, as in Go
             if self.cert:
-                cert, key = _file(folder, "cert.pem", self.cert), _file(folder, "key.pem", self.key)
+                cert = _file(folder, "cert.pem", pem.only(self.cert, pem.CERTIFICATE))
+                key = _file(folder, "key.pem", key_text)
                 try:
                     context.load_cert_chain(cert, key, password=_no_password)
                 except _EncryptedError:

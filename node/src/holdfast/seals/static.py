@@ -17,6 +17,7 @@ from pathlib import Path
 
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
+from holdfast import decoding
 from holdfast.barrier import blob
 from holdfast.barrier.memory import Key
 from holdfast.hcl import environment
@@ -58,6 +59,8 @@ def _decoded(text: Key, what: str) -> Key:
     """Decode a 32-byte key that is raw, hex or base64, as OpenBao accepts it. Raises ValueError otherwise."""
     if len(text) == KEY_SIZE:
         return text
+    if not decoding.is_plain(text):  # Decoding leaves a copy that cannot be wiped.
+        text = Key(decoding.decode_among_notes(text).encode())
     start, end = 0, len(text)
     while start < end and text[start] in _BLANKS:
         start += 1

@@ -22,9 +22,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from cryptography import x509
-from cryptography.hazmat.primitives.serialization import Encoding
-
+from holdfast import decoding, pem
 from holdfast.barrier import blob
 from holdfast.barrier.memory import Key
 from holdfast.hcl import environment
@@ -228,7 +226,7 @@ class Transit:
         The token is read for each call, because an agent may replace it in its file.
         """
         try:
-            token = (await asyncio.to_thread(self._settings.token.read)).decode().strip()
+            token = decoding.decode(await asyncio.to_thread(self._settings.token.read), "the token").strip()
         except ValueError as error:
             raise RemoteError(str(error)) from None
         headers = {"X-Vault-Token": token, "X-Vault-Namespace": self._settings.namespace}
@@ -331,24 +329,18 @@ def _cas_below(block: Block, directory: str) -> str:
     """Return the PEM certificates in a directory tree. Raise ConfigError if it has none."""
     if not directory:
         return ""
-    found = []
-    top = Path(directory)
-    with contextlib.suppress(OSError, ValueError):
-        for path in [top] if top.is_file() else sorted(top.rglob("*")):
-            with contextlib.suppress(OSError, ValueError):  # Such a directory often has keys and other files too.
-                certificates = x509.load_pem_x509_certificates(path.read_bytes()) if path.is_file() else []
-                found += [one.public_bytes(Encoding.PEM).decode() for one in certificates]
+    found = pem.certificates_below(Path(directory))
     if not found:
         raise ConfigError(
             f"{block.where('tls_ca_path')}: tls_ca_path: {directory} has no readable PEM certificate: put the other "
             "cluster's CA there, or remove tls_ca_path and BAO_CAPATH to trust the system's CAs"
         )
-    return "".join(dict.fromkeys(found))
+    return "".join(found)
 
 
 def _pem(block: Block, name: str, path: str) -> str:
     try:
-        return Path(path.removeprefix("file://")).read_text(encoding="utf-8") if path else ""
+        return pem.read(path.removeprefix("file://")) if path else ""
     except (OSError, ValueError) as error:
-        reason = error.strerror if isinstance(error, OSError) else "it is not text"
+        reason = error.strerror if isinstance(error, OSError) else "it is not a path"
         raise ConfigError(f"{block.where(name)}: {name}: {path} cannot be read: {reason}") from None

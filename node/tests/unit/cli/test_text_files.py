@@ -113,3 +113,10 @@ def test_a_binary_value_gets_the_advice_for_its_form(tmp_path: Path, content: by
     (tmp_path / "file").write_bytes(content)
     with pytest.raises(click.ClickException, match=advice):
         pairs.parse([f"name=@{tmp_path / 'file'}"])
+
+
+@pytest.mark.parametrize("text", ['{"a": 1,\n}', '{"a": 1\n// note\n}'])
+def test_invalid_json_is_reported_with_its_place(tmp_path: Path, text: str) -> None:
+    (tmp_path / "file").write_text(text)
+    with pytest.raises(click.ClickException, match=r"file is not valid JSON at line \d, column \d+: .*trailing commas"):
+        pairs.parse([f"@{tmp_path}/file"])

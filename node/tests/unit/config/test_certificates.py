@@ -34,6 +34,9 @@ def test_common_certificate_file_formats(tmp_path: Path) -> None:
             (whole.replace(b"\n", b"\r\n"), b"\xef\xbb\xbf" + key),
             (b"Bag Attributes\n  friendlyName: x\n" + whole + root.cert.read_bytes(), key.strip()),
             (key + whole, key + whole),
+            (textwrap.indent(whole.decode(), "  ").encode(), textwrap.indent(key.decode(), "\t").encode()),
+            (whole.decode().encode("utf-16"), key.decode().encode("utf-16")),
+            ("# Zürich\n".encode("latin-1") + own.strip() + b"\xef\xbb\xbf" + middle.cert.read_bytes(), key),
         ],
         'begins with the certificate of "CN=middle"': [(middle.cert.read_bytes() + own, key)],
         "certificate is DER: openssl x509": [(server.certificate.public_bytes(Encoding.DER), key)],
@@ -52,8 +55,6 @@ def test_common_certificate_file_formats(tmp_path: Path) -> None:
         "key has the form of OpenSSH": [
             (own, server.private.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, NoEncryption()))
         ],
-        "certificate is indented": [(textwrap.indent(whole.decode(), "  ").encode(), key)],
-        "key is indented": [(own, textwrap.indent(key.decode(), "\t").encode())],
         "they are swapped": [(key, whole)],
         "does not belong to a certificate": [(own, middle.key.read_bytes())],
     }

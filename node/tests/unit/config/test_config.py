@@ -337,8 +337,8 @@ def test_invalid_json_configurations_are_refused(tmp_path: Path, text: str, mess
 def test_an_unreadable_file_is_reported(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match=r"cannot read the configuration .*No such file"):
         load_config(tmp_path / "none.hcl", {})
-    (tmp_path / "binary.hcl").write_bytes(b"\xff\xfe")
-    with pytest.raises(ConfigError, match="not UTF-8"):
+    (tmp_path / "binary.hcl").write_bytes(b"\xff\xff")
+    with pytest.raises(ConfigError, match="not text in UTF-8"):
         load_config(tmp_path / "binary.hcl", {})
 
 

@@ -271,15 +271,6 @@ async def test_the_backup_of_a_key_with_many_versions_is_restored(transit: Mount
     assert (await transit.write("decrypt/copy", ciphertext=ciphertext))["plaintext"] == DATA
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
-async def test_a_backup_that_was_edited_on_windows_is_restored(transit: Mounted, encoding: str) -> None:
-    await transit.write("keys/app", exportable=True, allow_plaintext_backup=True)
-    text = base64.b64decode((await transit.read("backup/app"))["backup"]).decode()
-    await transit.write("restore/copy", backup=base64.b64encode(text.encode(encoding)).decode())
-    ciphertext = (await transit.write("encrypt/app", plaintext=DATA))["ciphertext"]
-    assert (await transit.write("decrypt/copy", ciphertext=ciphertext))["plaintext"] == DATA
-
-
 async def test_a_key_never_gets_more_versions_than_a_restore_takes(transit: Mounted, monkeypatch) -> None:
     monkeypatch.setattr("holdfast.engines.transit.management._MAX_VERSIONS", 5)
     await create_four_versions(transit)

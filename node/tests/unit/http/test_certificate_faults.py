@@ -36,7 +36,7 @@ def test_unusable_certificate_files_are_explained(tmp_path: Path) -> None:
         ),
         (good, middle.key.read_bytes(), f"the key in {key} does not belong to a certificate in {certificate}"),
         (server.certificate.public_bytes(Encoding.DER), secret, f"{certificate} is not PEM"),
-        (good.replace(b"\n", b"\n  ").replace(b"-", b"  -", 1), secret, f"the lines of {certificate} are indented"),
+        (good + middle.cert.read_bytes()[:300], secret, "cannot use tls_cert_file"),
         (b"-----BEGIN CERTIFICATE-----\nrubbish\n-----END CERTIFICATE-----\n", secret, "cannot use tls_cert_file"),
     ):
         certificate.write_bytes(cert_bytes)

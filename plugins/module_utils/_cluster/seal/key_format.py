@@ -7,17 +7,15 @@
 from __future__ import annotations
 
 import base64
-import codecs
 import json
 import os
 import re
 import typing as t
 
 from ..._base.errors import KeyStoreError
-from ..._base.reading import json_or_none
+from ..._base.reading import decode, encode_like, json_or_none
 from .key_parser import ESCAPES, RECOVERY_KEY_FIELDS, UNSEAL_KEY_FIELDS, json_span, share_bytes, shares_in, skipped_line
 
-BYTE_ORDER_MARKS = ((codecs.BOM_UTF16_LE, "utf-16-le"), (codecs.BOM_UTF16_BE, "utf-16-be"))
 # The names of the number of shares and of the threshold, in JSON and YAML.
 UNSEAL_COUNTS = (("unseal_shares", "secret_shares"), ("unseal_threshold", "secret_threshold"))
 RECOVERY_COUNTS = (("recovery_keys_shares", "recovery_shares"), ("recovery_keys_threshold", "recovery_threshold"))
@@ -28,9 +26,7 @@ WORD = re.compile(r"[A-Za-z0-9+/]+={0,2}")
 
 def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) -> bytes:
     """Return `content` with its key shares replaced by `shares`. Call `check_replaceable` first."""
-    codec = _codec_of(content)
-    whole = content.decode(codec, "surrogateescape")
-    text = whole.lstrip("\ufeff")
+    text = decode(content, "surrogateescape")
     span = json_span(text) or slice(0, len(text))
     document = json_or_none(text[span])
     if isinstance(document, (dict, list)):
@@ -39,15 +35,7 @@ def replace_shares(content: bytes, shares: t.Sequence[bytes], threshold: int) ->
     else:
         old_shares = {share_bytes(share) for share in shares_in(content)} - {None}
         new_text = _in_text(text, old_shares, shares, threshold)
-    byte_order_mark = whole[: len(whole) - len(text)]
-    return (byte_order_mark + new_text).encode(codec, "surrogateescape")
-
-
-def _codec_of(content: bytes) -> str:
-    for mark, codec in BYTE_ORDER_MARKS:
-        if content.startswith(mark):
-            return codec
-    return "utf-8"
+    return encode_like(new_text, content)
 
 
 def check_replaceable(content: bytes, place: str, count: int, threshold: int) -> None:

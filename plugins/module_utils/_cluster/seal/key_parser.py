@@ -13,6 +13,7 @@ import re
 import typing as t
 
 from ..._base.errors import KeyStoreError
+from ..._base.reading import decode
 
 LONGEST_SHARE = 65  # bytes; a share is one byte longer than the key, and a PGP-encrypted share is far longer
 SHORTEST_SHARE = 16
@@ -290,10 +291,8 @@ def _root_token(text: str) -> str:
 
 
 def _text_of(content: bytes | None) -> str:
-    """Decode `content`, dropping a byte order mark and terminal colour codes."""
-    content = content or b""
-    text = content.decode(json.detect_encoding(content), "replace")
-    return ESCAPES.sub("", text).lstrip("\ufeff")
+    """Decode `content`, dropping terminal colour codes."""
+    return ESCAPES.sub("", decode(content or b""))
 
 
 def seal_key_in(content: bytes) -> bytes:
@@ -305,3 +304,10 @@ def seal_key_in(content: bytes) -> bytes:
         text += "="
     key = share_bytes(text) or b""
     return key if len(key) == 32 else b""
+
+
+def seal_key_text(content: bytes) -> str:
+    """Return a static seal key as its file spells it, or in hexadecimal if the file is binary. Return "" for no key."""
+    key = seal_key_in(content)
+    text = decode(content).strip()
+    return text if key and seal_key_in(text.encode()) == key else key.hex()

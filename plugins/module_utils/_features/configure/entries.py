@@ -14,6 +14,7 @@ import typing as t
 
 from ..._base.errors import RaftError
 from ..._base.policy_tokens import tokens
+from ..._base.reading import without_mark
 from . import passwords, secret_fields
 
 Fields = t.Mapping[str, t.Any]
@@ -257,7 +258,7 @@ def _policy(path: str, data: Fields) -> Fields:
         text = json.dumps(text)
     if not isinstance(text, str) or not text.strip():
         raise RaftError(f"{path} needs the field policy in data, as HCL or JSON")
-    text = text.removeprefix("\ufeff")  # Some editors start a file with a byte order mark, which servers refuse.
+    text = without_mark(text)
     try:
         tokens(text)
     except RaftError as exc:

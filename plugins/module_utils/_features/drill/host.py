@@ -30,6 +30,7 @@ import typing as t
 
 from ..._base.errors import ArchiveError, RaftError, Refused
 from ..._base.products import KINDS
+from ..._base.reading import decode
 from ..._cluster.backup.elsewhere import Elsewhere
 from ..._cluster.backup.names import SnapshotName
 from ..._cluster.backup.schedule import Schedule
@@ -231,7 +232,7 @@ def _key(value: str) -> str:
     if not value.startswith("file://"):
         return value
     content = pathlib.Path(value[len("file://") :]).read_bytes()
-    return content.hex() if len(content) == 32 else content.decode("ascii", "replace").strip()
+    return content.hex() if len(content) == 32 else decode(content).strip()
 
 
 def _anonymous_file() -> t.BinaryIO:

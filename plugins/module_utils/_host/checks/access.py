@@ -12,13 +12,15 @@ from __future__ import annotations
 import contextlib
 import grp
 import itertools
+import json
 import os
 import pathlib
 import pwd
 import re
 import typing as t
 
-from ..._base import hcl
+from ..._base import hcl, pem
+from ..._base.products import HOLDFAST
 from ..._cluster.snapshot.libpq import environment_of
 from ..account import Identity
 from ..configuration.config import InstancePaths, Options
@@ -32,6 +34,7 @@ HIDDEN = ("/home", "/root", "/run/user", "/tmp", "/var/tmp")
 # Writable despite the unit's ProtectSystem.
 WRITABLE = ("/dev", "/proc", "/sys", "/tmp", "/var/tmp")
 STANZA = ("leader_ca_cert_file", "leader_client_cert_file", "leader_client_key_file")
+SEAL = ("tls_ca_cert", "tls_client_cert", "tls_client_key")
 LISTENER = ("tls_cert_file", "tls_key_file", "tls_client_ca_file")
 
 
@@ -92,6 +95,7 @@ def access_error(options: Options, paths: InstancePaths, home: str, interpreter:
         _mounted("prefix", home, os.ST_NOEXEC, "noexec"),
         _mounted(data_option, paths.data, os.ST_RDONLY, "read-only"),
         *read_errors,
+        _misread(options) if paths.kind != HOLDFAST else (),
         _unwritable(options, paths, account, unit),
         _plugin_directory(Plugins.of(options, paths.kind), account, unit),
     )
@@ -164,6 +168,16 @@ def _unreadable(name: str, path: str, account: Account, unit: bool) -> t.Iterato
                 f"{name}: {subject} cannot be read by the server, whose account {account.name} has no permission for "
                 f"{denied[0]}: grant it access, or choose another path"
             )
+
+
+def _misread(options: Options) -> t.Iterator[str]:
+    """Yield an error for each PEM file on the host that OpenBao or Vault would not read in full."""
+    files = list(_files(options))
+    for block in json.loads(options["seal"] or "{}").values():
+        files += [("seal", str(block[name])) for name in SEAL if block and block.get(name)]
+    for name, path in files:
+        if pem.is_misread_by_go(path):
+            yield f"{name}: {path} {pem.MISREAD}: save it {pem.PLAIN_FORM}"
 
 
 def _unwritable(options: Options, paths: InstancePaths, account: Account, unit: bool) -> t.Iterator[str]:

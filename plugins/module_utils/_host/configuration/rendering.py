@@ -10,7 +10,7 @@ import json
 import re
 import typing as t
 
-from ..._base import hcl
+from ..._base import hcl, pem
 from ..._base.errors import RaftError
 from ..._base.products import HOLDFAST, Product
 from ..._cluster.audit import Device, devices_in
@@ -38,6 +38,9 @@ def joins(options: Options, paths: InstancePaths) -> list[dict[str, t.Any]]:
         for key, value in stanza.items():
             if value not in (None, ""):
                 settings[key] = int(value) if key == "auto_join_port" else str(value)
+        for key, kind in pem.JOIN_FIELDS.items():
+            if blocks := pem.only(settings.get(key, ""), kind):
+                settings[key] = blocks
         has_ca = settings.get("leader_ca_cert") or settings.get("leader_ca_cert_file")
         if options["_given"]["ca"] and not has_ca:
             settings["leader_ca_cert_file"] = paths.ca

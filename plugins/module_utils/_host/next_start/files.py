@@ -15,8 +15,10 @@ import ssl
 import time
 import typing as t
 
-from ..._base import hcl
+from ..._base import hcl, pem
 from ..._base.results import Obstacle
+from ..._cluster.seal.key_parser import seal_key_in
+from ..._http.tls import load_cas, load_pair
 from ..configuration import audit_blocks
 from ..facts import text_of
 from ..pki.verification import shake_hands
@@ -74,7 +76,9 @@ def check_inputs(launch: Launch) -> t.Iterator[Obstacle]:
         if not os.access(path, os.R_OK):
             continue
         readable.append(path)
-        if CA_SETTING.search(name) and launch.has_changed(path) and (error := _ca_error(path)):
+        if not launch.is_holdfast and launch.has_changed(path) and pem.is_misread_by_go(path):
+            yield obstacle(launch.repair_of(path), f"its {name} {path} {pem.MISREAD}", f"Save {path} {pem.PLAIN_FORM}")
+        elif CA_SETTING.search(name) and launch.has_changed(path) and (error := _ca_error(path)):
             yield obstacle(launch.repair_of(path), f"its {name} {path} {error}", f"Restore {path}")
     for listener in launch.settings.blocks("listener"):
         certificate = launch.absolute(listener.values.get("tls_cert_file", ""))
@@ -96,7 +100,7 @@ def _of_seal_key(fault: Obstacle) -> Obstacle:
 def _ca_error(path: str) -> str:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
-        context.load_verify_locations(path)
+        load_cas(context, path)
     except (ssl.SSLError, IsADirectoryError):
         return "holds no valid certificate"
     expiries = [ssl.cert_time_to_seconds(str(ca["notAfter"])) for ca in context.get_ca_certs()]
@@ -111,7 +115,7 @@ def _pair_error(launch: Launch, certificate: str, key: str) -> str:
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.set_ciphers("DEFAULT:@SECLEVEL=0")  # The servers accept keys that this host's policy may not.
     try:
-        server.load_cert_chain(certificate, key, password="")
+        load_pair(server, certificate, key)
     except (ssl.SSLError, IsADirectoryError) as exc:
         if re.search("MISMATCH|NO_CERTIFICATE_ASSIGNED", str(exc)):
             return f"its key {key} does not match its certificate {certificate}"
@@ -161,7 +165,7 @@ def _seal_key(launch: Launch, source: str) -> bytes | None:
             return None
         with open(path, "rb") as stream:
             content = stream.read(4096)
-    candidates = [content, content.strip()]
+    candidates = [content, content.strip(), seal_key_in(content) if launch.is_holdfast else b""]
     with contextlib.suppress(ValueError):
         candidates.append(bytes.fromhex(content.decode()))
     with contextlib.suppress(ValueError):

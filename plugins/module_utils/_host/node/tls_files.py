@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 import typing as t
 
+from ..._base import pem
 from ..._base.address import covers, host_of
 from ..._base.errors import RaftError, Refused
 from ..._base.results import Inspection
@@ -37,15 +38,43 @@ def renew(instance: Instance) -> Inspection:
             f"the new certificate lacks {host}, which is the address that the server is configured with. It was "
             "not installed. To change the address or the certificate's names, run the playbook build"
         )
+    previous = installed_texts(instance)
     write_ca(instance)
     write_certificate(instance)
     if inspection["running"] and needs_reload(instance, inspection):
         instance.changes.do("reload", instance.service.reload)
-        for _round in Waiter(RELOAD_TIMEOUT_S).rounds(0.2):
-            if instance.changes.dry or not serves_old_certificate(instance):
-                return inspection
-        raise RaftError(f"the server has not loaded its new certificate. See its log: {instance.service.log_command}")
+        confirm_reload(instance, previous)
     return inspection
+
+
+def installed_texts(instance: Instance) -> dict[str, str]:
+    """Return the content of the TLS files by path, for `confirm_reload`."""
+    paths = instance.paths
+    return {path: facts.text_of(path) for path in (paths.ca, paths.certificate, paths.key)}
+
+
+def confirm_reload(instance: Instance, previous: t.Mapping[str, str]) -> None:
+    """Wait until the server presents its new certificate. If it does not, restore the files and raise RaftError.
+
+    A server that cannot load its files would not start with them either.
+    """
+    listeners = instance.installed_configuration().listeners
+    reads_our_file = bool(listeners) and listeners[0].values.get("tls_cert_file") == instance.paths.certificate
+    if instance.changes.dry or not reads_our_file:
+        return
+    for _round in Waiter(RELOAD_TIMEOUT_S).rounds(0.2):
+        if not serves_old_certificate(instance):
+            return
+    outcome = ""
+    old_digest = certificate_digest(previous[instance.paths.certificate])
+    if old_digest and old_digest == served(config.Addresses.of(instance.options).listen):
+        for path, text in previous.items():
+            if text:
+                instance.changes.file(path, text, instance.owner(0o640))
+        outcome = ", so its previous certificate, key and CA were restored"
+    raise RaftError(
+        f"the server has not loaded its new certificate{outcome}. See its log: {instance.service.log_command}"
+    )
 
 
 def _ca(instance: Instance) -> str:
@@ -86,14 +115,14 @@ def write_certificate(instance: Instance) -> None:
 
 def is_new_chain(instance: Instance, installed: str) -> bool:
     """Return whether the wanted certificate or its intermediates differ from those in the PEM `installed`."""
-    wanted = facts.only_certificates(instance.options["tls_cert_content"] or "")
-    return bool(wanted) and wanted.split() != installed.split()
+    wanted = pem.blocks(instance.options["tls_cert_content"] or "")
+    return bool(wanted) and wanted != pem.blocks(installed)
 
 
 def needs_reload(instance: Instance, inspection: Inspection) -> bool:
     """Return whether a running server has to load its TLS files again. A new intermediate or CA can be enough."""
     verifies_clients = (instance.options["listener_settings"] or {}).get("tls_client_ca_file")
-    if verifies_clients and facts.only_certificates(_ca(instance)).split() != inspection["ca"].split():
+    if verifies_clients and pem.blocks(_ca(instance)) != pem.blocks(inspection["ca"]):
         return True
     return is_new_chain(instance, inspection["certificate"]) or serves_old_certificate(instance)
 

@@ -17,9 +17,10 @@ import os
 import re
 import typing as t
 
-from ..._base import secret_files
+from ..._base import pem, secret_files
 from ..._base.durable import write_credential
 from ..._base.errors import KeyStoreError, RaftError, os_error_as
+from ..._base.reading import decode
 from . import x509 as pki_x509
 from .x509 import issued_by, not_after, not_before
 
@@ -189,17 +190,13 @@ def validation_errors(certificate: bytes, key: bytes, ca: bytes, now: datetime.d
     """
     chain = certificates_in(certificate)
     anchors = certificates_in(ca)
-    if not chain and certificates_in(key):
-        return ["the certificate file contains no certificate, but the key file does: they are swapped"]
-    if not chain or form(certificate) == SHIFTED:
+    if not chain:
         return [f"the certificate {form(certificate)}"]
     problems = []
     if error := validity_error(chain[0], now):
         problems.append(f"the certificate {error}")
     try:
-        if form(key) in (SHIFTED, OPENSSH):
-            raise ValueError  # cryptography accepts this format, but the servers do not
-        public = _public(serialization.load_pem_private_key(key, password=None).public_key())
+        public = _public(_private_key(key).public_key())
         if public != _public(chain[0].public_key()):
             if any(public == _public(other.public_key()) for other in chain):
                 return [
@@ -216,11 +213,11 @@ def validation_errors(certificate: bytes, key: bytes, ca: bytes, now: datetime.d
     return problems + _untrusted(chain, anchors, now)
 
 
-SHIFTED = "is indented or quoted, and each line of PEM must begin at the left"
-OPENSSH = "has the form of OpenSSH, which no server reads: openssl genpkey makes a new one for another certificate"
+MISSING = "is missing"
+DAMAGED = "is damaged, or is not PEM"
 # Patterns that recognise a file in the wrong format, each with its message. FILE stands for the file's name.
 FORMS = (
-    (r"\A\s*\Z", "is missing"),
+    (r"\A\s*\Z", MISSING),
     (
         r"\A\x30.{1,5}\x02\x01\x03",
         "is PKCS#12: openssl pkcs12 -in FILE -nodes -out NEW writes both certificate and key to one file",
@@ -237,17 +234,29 @@ FORMS = (
         r"^-----BEGIN ENCRYPTED|^Proc-Type: 4,ENCRYPTED",
         "has a passphrase, and no server can ask for it: openssl pkey -in FILE -out NEW",
     ),
-    (r"^-----BEGIN OPENSSH PRIVATE KEY-", OPENSSH),
-    (r"^(?!\xef\xbb\xbf-)[^-\n]+-----BEGIN ", SHIFTED),
+    (
+        r"^-----BEGIN OPENSSH PRIVATE KEY-",
+        "has the form of OpenSSH, which no server reads: openssl genpkey makes a new one for another certificate",
+    ),
+    (
+        r"^-----BEGIN TRUSTED ",
+        "has trust settings, which servers do not read: openssl x509 -in FILE -out NEW",
+    ),
 )
 
 
 def form(content: bytes) -> str:
     """Return a phrase that explains why `content` has no readable PEM certificate or key."""
+    text = decode(content)
     for pattern, explanation in FORMS:
-        if re.search(pattern.encode("latin-1"), content, re.DOTALL | re.MULTILINE):
+        subject = text if "BEGIN" in pattern else content.decode("latin-1")
+        if re.search(pattern, subject, re.DOTALL | re.MULTILINE):
             return explanation
-    return "is damaged, or is not PEM"
+    return DAMAGED
+
+
+def _private_key(content: bytes) -> t.Any:
+    return serialization.load_pem_private_key(pem.only(decode(content), pem.KEY).encode(), password=None)
 
 
 def _quoted_name(name: x509.Name) -> str:
@@ -293,10 +302,10 @@ def _untrusted(chain: list[x509.Certificate], anchors: list[x509.Certificate], n
     ]
 
 
-def certificates_in(pem: bytes) -> list[x509.Certificate]:
+def certificates_in(content: bytes) -> list[x509.Certificate]:
     """Return all certificates in PEM data, or [] if it cannot be parsed."""
     try:
-        return pki_x509.load_all(pem)
+        return pki_x509.load_all(content)
     except ValueError:
         return []
 
@@ -386,7 +395,7 @@ def load_key(path: str) -> ec.EllipticCurvePrivateKey | None:
     if content is None:
         return None
     try:
-        key = serialization.load_pem_private_key(content, password=None)
+        key = _private_key(content)
     except (ValueError, TypeError, UnsupportedAlgorithm):
         raise KeyStoreError(
             f"{path} contains no unencrypted PEM key; move it away and a new key will be generated"
@@ -403,11 +412,7 @@ def load_certificate(path: str) -> x509.Certificate | None:
 
     Unlike a key, a certificate can be reissued.
     """
-    content = _content(path)
-    try:
-        return x509.load_pem_x509_certificate(content) if content else None
-    except ValueError:
-        return None
+    return next(iter(certificates_in(_content(path) or b"")), None)
 
 
 def _certificate(

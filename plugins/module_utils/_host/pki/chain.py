@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 import contextlib
-import re
 import typing as t
 import warnings
 
+from ..._base import pem
 from . import x509 as pki_x509
 from .x509 import issued_by, not_after, not_before
 
@@ -28,16 +28,16 @@ class Period(t.NamedTuple):
         return self.start <= moment < self.end
 
 
-def readable_certificates(pem: str) -> list[x509.Certificate]:
+def readable_certificates(text: str) -> list[x509.Certificate]:
     """Return every readable certificate in a PEM string."""
     certificates = []
-    for block in re.findall(r"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL):
+    for block in pem.blocks(text):
         pki_x509.require_library()
         try:
             with warnings.catch_warnings():
                 # A system's CA bundle has old roots with the serial number 0, which the operator cannot change.
                 warnings.filterwarnings("ignore", message="Parsed a .*serial number")
-                certificates.append(x509.load_pem_x509_certificate(block.encode()))
+                certificates.append(x509.load_pem_x509_certificate(str(block).encode()))
         except ValueError:
             continue
     return certificates

@@ -14,10 +14,9 @@ import datetime
 import os
 import typing as t
 
-from ..._base import durable, secret_files
+from ..._base import durable, pem, secret_files
 from ..._base.durable import write_credential
 from ..._base.errors import RaftError
-from ..facts import text_of
 from . import certificate
 
 BEGIN = "begin"
@@ -30,7 +29,7 @@ def next_stage(directory: str) -> str:
     """Return the stage that continues the rotation in `directory`, or BEGIN if none is under way."""
     if os.path.exists(os.path.join(directory, "ca-next.pem")):
         return SWITCH
-    has_previous_ca = text_of(os.path.join(directory, "ca.pem")).count("-----BEGIN CERTIFICATE-----") > 1
+    has_previous_ca = len(pem.blocks(pem.read(os.path.join(directory, "ca.pem")))) > 1
     return FINISH if has_previous_ca else BEGIN
 
 

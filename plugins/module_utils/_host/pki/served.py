@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import base64
 import hashlib
-import re
 import socket
 
+from ..._base import pem
 from ..._base.address import local_endpoint
 from ..._http.tls import unverified_context
 
@@ -30,9 +30,7 @@ def served(listen: str) -> str:
         return ""
 
 
-def certificate_digest(pem: str) -> str:
+def certificate_digest(text: str) -> str:
     """Return the hash of the first certificate's base64 text without whitespace, or "" if there is no certificate."""
-    match = re.search(r"-----BEGIN CERTIFICATE-----([^-]+)-----END", pem)
-    if not match:
-        return ""
-    return hashlib.sha256(re.sub(r"\s", "", match[1]).encode()).hexdigest()
+    blocks = pem.blocks(text)
+    return hashlib.sha256(blocks[0].body.encode()).hexdigest() if blocks else ""

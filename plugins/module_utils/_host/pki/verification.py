@@ -8,18 +8,17 @@ from __future__ import annotations
 
 import contextlib
 import ssl
-import tempfile
 import typing as t
 
 from ..._base.address import covers
-from ..._http.tls import verifying_context
+from ..._http.tls import load_cas, unnamed_file, verifying_context
 
 
 def shake_hands(server: ssl.SSLContext, ca_file: str) -> list[str]:
     """Let a client that trusts `ca_file` verify the server's certificate in memory, and return its host names."""
     client = verifying_context()
     client.check_hostname = False
-    client.load_verify_locations(ca_file)
+    load_cas(client, ca_file)
     requests = ssl.MemoryBIO()
     responses = ssl.MemoryBIO()
     client_end = client.wrap_bio(responses, requests)
@@ -41,9 +40,9 @@ class Certificate(t.NamedTuple):
         """Return the names for which a client that trusts `ca` accepts it now. Without `ca`, any issuer will do."""
         server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         try:
-            with _unnamed_file(self.chain) as chain_file, _unnamed_file(self.key) as key_file:
+            with unnamed_file(self.chain) as chain_file, unnamed_file(self.key) as key_file:
                 server.load_cert_chain(chain_file, key_file, password="")
-            with _unnamed_file(ca or self.chain) as ca_file:
+            with unnamed_file(ca or self.chain) as ca_file:
                 return shake_hands(server, ca_file)
         except ssl.SSLError:
             return []
@@ -54,12 +53,3 @@ class Certificate(t.NamedTuple):
             return []
         new_names = replacement.valid_names(ca)
         return [name for name in self.valid_names(ca) if not covers(new_names, name)]
-
-
-@contextlib.contextmanager
-def _unnamed_file(text: str) -> t.Iterator[str]:
-    """Provide a path from which OpenSSL can read `text`. Even a killed process leaves no file behind."""
-    with tempfile.TemporaryFile() as stream:
-        stream.write(text.encode())
-        stream.seek(0)
-        yield f"/dev/fd/{stream.fileno()}"

@@ -10,11 +10,12 @@ Those versions cannot load several certificates at once or verify an issuer, and
 from __future__ import annotations
 
 import datetime
-import re
 import traceback
 import typing as t
 
+from ..._base import pem
 from ..._base.errors import MissingLibrary, NotPossible, RaftError
+from ..._base.reading import decode
 
 OLDEST = "3.4"
 
@@ -48,14 +49,12 @@ def _numbers(version: str) -> list[int]:
     return [int(part) for part in version.split(".")[:2]]
 
 
-def load_all(pem: bytes) -> list[x509.Certificate]:
+def load_all(content: bytes) -> list[x509.Certificate]:
     """Return all certificates in PEM data. Raises ValueError if there are none, or if one cannot be parsed."""
-    if hasattr(x509, "load_pem_x509_certificates"):
-        return x509.load_pem_x509_certificates(pem)
-    blocks = re.findall(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", pem, re.DOTALL)
+    blocks = pem.blocks(decode(content))
     if not blocks:
         raise ValueError("no certificate")
-    return [x509.load_pem_x509_certificate(part) for part in blocks]
+    return [x509.load_pem_x509_certificate(str(block).encode()) for block in blocks]
 
 
 def not_before(certificate: x509.Certificate) -> datetime.datetime:

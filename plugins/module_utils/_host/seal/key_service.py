@@ -22,7 +22,7 @@ from urllib.parse import quote, urlsplit
 from ..._base.errors import NotPossible, RaftError, Refused
 from ..._http.bulk.connection import Response
 from ..._http.host_client import CONNECTION_ERRORS, UNIX, send
-from ..._http.tls import verifying_context
+from ..._http.tls import load_cas, load_pair, verifying_context
 from ..configuration.settings import Settings
 from ..facts import text_of
 from . import aws
@@ -282,7 +282,7 @@ def _context(tls: t.Mapping[str, str], environment: t.Mapping[str, str]) -> ssl.
     elif folder:
         files = [entry.path for entry in os.scandir(folder)]
     for file in files:
-        context.load_verify_locations(file)
+        load_cas(context, file)
     if not files:
         context.load_default_certs()
         if environment.get("SSL_CERT_FILE") or environment.get("SSL_CERT_DIR"):
@@ -290,7 +290,7 @@ def _context(tls: t.Mapping[str, str], environment: t.Mapping[str, str]) -> ssl.
                 environment.get("SSL_CERT_FILE") or None, environment.get("SSL_CERT_DIR") or None
             )
     if tls.get("tls_client_cert"):
-        context.load_cert_chain(tls["tls_client_cert"], tls.get("tls_client_key"))
+        load_pair(context, tls["tls_client_cert"], tls.get("tls_client_key"))
     if tls.get("tls_skip_verify", "").lower() in ("true", "t", "1"):
         context.check_hostname = False
         context.verify_mode = ssl.CERT_NONE

@@ -14,7 +14,7 @@ import re
 from ansible.module_utils import urls
 
 from ....module_utils._base.errors import RaftError, os_error_as
-from ....module_utils._base.reading import file_digest
+from ....module_utils._base.reading import decode, file_digest
 from . import proxies
 from .retry import retrying
 
@@ -76,7 +76,7 @@ def _listed(url: str, name: str) -> str:
         raise _error(
             f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself"
         ) from None
-    words = listing.decode("utf-8-sig", "replace").split()
+    words = decode(listing).split()
     if len(words) == 1:
         return words[0]
     if checksum := in_list(listing, name):
@@ -89,7 +89,7 @@ def _listed(url: str, name: str) -> str:
 
 def in_list(listing: bytes, name: str) -> str:
     """Return the checksum of the file `name` in a list of checksums, or an empty string."""
-    for line in map(str.strip, listing.decode("utf-8-sig", "replace").splitlines()):
+    for line in map(str.strip, decode(listing).splitlines()):
         match = re.fullmatch(r"(?P<sum>\w+)\s+\*?(?P<name>.+)", line)
         match = re.fullmatch(r"[\w-]+ \((?P<name>.+)\) = (?P<sum>\w+)", line) or match  # BSD format
         if match and os.path.normpath(match["name"]) == name:

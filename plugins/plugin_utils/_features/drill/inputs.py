@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import hashlib
 import os
 import time
@@ -19,7 +18,7 @@ from ....module_utils._base.products import HOLDFAST, KINDS
 from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.names import with_checksums
 from ....module_utils._cluster.module_base import read_shares
-from ....module_utils._cluster.seal.key_parser import seal_key_in, share_bytes
+from ....module_utils._cluster.seal.key_parser import seal_key_text, share_bytes
 from ....module_utils._features.drill.selection import Selection
 from ....module_utils._host.configuration import rendering
 from ....module_utils._host.configuration.plugins import PluginSetup
@@ -83,10 +82,7 @@ def _seal_keys(loader: t.Any, options: Values) -> dict[str, str]:
         key = str(seal.get(name) or "")
         if (not key or key.startswith("env://")) and os.path.isfile(path):
             content = vault_files.read(loader, path)
-            key = seal_key_in(content).hex()
-            if key:
-                with contextlib.suppress(UnicodeDecodeError):
-                    key = content.decode("utf-8-sig").strip()
+            key = seal_key_text(content)
             if not key:
                 raise KeyStoreError(f"{path} has no seal key: expected 32 bytes, in hexadecimal or in base64")
         if key and not key.startswith("env://"):

@@ -9,7 +9,7 @@ from __future__ import annotations
 import time
 import typing as t
 
-from ....module_utils._base import overrides
+from ....module_utils._base import overrides, pem
 from ....module_utils._host.pki import certificate, chain, rotation, store
 from ....module_utils._host.pki.chain import Period
 from ..._plan import addresses
@@ -18,7 +18,7 @@ from ..._plan.plan import Options, Plan
 from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from . import clocks, old_addresses
-from .client_files import CA, find_changed, read_pem
+from .client_files import CA, find_changed
 
 DAY_S = 86400
 
@@ -68,14 +68,14 @@ def _issued_periods(pki: Options, issued: t.Iterable[str]) -> dict[str, Period]:
 
 def _copied_periods(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection[str]) -> dict[str, Period]:
     """Return the validity of the controller's existing certificates that the hosts lack."""
-    ca = read_pem(inputs.paths.certificates.ca)
+    ca = pem.read(inputs.paths.certificates.ca)
     periods = {}
     for host in hosts:
         inspection = inputs.registered(host).inspection
         if f"{host}.pem" in issued or not (inspection.get("planned") or inspection.get("restart")):
             continue
         path = addresses.certificate_file(inputs, host)
-        period = chain.accepted_period(read_pem(path), ca)
+        period = chain.accepted_period(pem.read(path), ca)
         installed_period = chain.accepted_period(inspection.get("certificate", ""), inspection.get("ca", ""))
         # The role refuses a certificate that is not valid by the controller's own clock.
         if period and period != installed_period and period.contains(time.time()):

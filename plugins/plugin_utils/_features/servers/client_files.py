@@ -10,8 +10,7 @@ import os
 import time
 import typing as t
 
-from ....module_utils._base import secret_files
-from ....module_utils._base.errors import KeyStoreError
+from ....module_utils._base import pem
 from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.text import utc_time
@@ -32,20 +31,12 @@ def find_changed(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection
     return {**_changed_ca(inputs, hosts, issued), **_changed_client_certificates(inputs, issued)}
 
 
-def read_pem(path: str) -> str:
-    """Return a PEM file, or "" if it cannot be read. The role reports that before it changes anything."""
-    try:
-        return secret_files.read(path).decode(errors="replace")
-    except (OSError, KeyStoreError):
-        return ""
-
-
 def _changed_ca(inputs: RunInputs, hosts: t.Iterable[str], issued: t.Collection[str]) -> dict[str, str]:
     """Return the CA file and the time by which the clients need it, or nothing if their copies are current."""
     certificates = inputs.paths.certificates
     is_issued = CA in issued and certificates.own_ca and inputs.rotation != "ca_switch"
     has_had_clients = os.path.isfile(inputs.paths.keys.shares_file) or inputs.variables.has("_hf_replaced")
-    if is_issued and has_had_clients and not read_pem(certificates.ca):  # A lost CA is replaced.
+    if is_issued and has_had_clients and not pem.read(certificates.ca):  # A lost CA is replaced.
         return {certificates.ca: _deadline(AT_ONCE)}
 
     ends = _ends_of_old_copies(inputs, hosts, is_issued)
@@ -64,7 +55,7 @@ def _ends_of_old_copies(inputs: RunInputs, hosts: t.Iterable[str], is_issued: bo
 
     The clients' copies are unknown, so they are assumed to equal the hosts'.
     """
-    current_pem = read_pem(inputs.paths.certificates.ca)
+    current_pem = pem.read(inputs.paths.certificates.ca)
     ends = []
     if is_issued and current_pem:
         ends.append(_end_of_own_ca(inputs, current_pem, current_pem))
@@ -77,7 +68,7 @@ def _ends_of_old_copies(inputs: RunInputs, hosts: t.Iterable[str], is_issued: bo
         if inputs.paths.certificates.own_ca:
             ends.append(_end_of_own_ca(inputs, old_pem, current_pem))
         else:
-            ends.append(_end_of_trust(old_pem, read_pem(addresses.certificate_file(inputs, host))))
+            ends.append(_end_of_trust(old_pem, pem.read(addresses.certificate_file(inputs, host))))
     return ends
 
 
@@ -100,11 +91,11 @@ def _end_of_trust(old_pem: str, chain_pem: str) -> float:
 def _changed_client_certificates(inputs: RunInputs, issued: t.Iterable[str]) -> dict[str, str]:
     """Return each client certificate that the run replaces, with its client's deadline."""
     certificates = inputs.paths.certificates
-    ca = read_pem(os.path.join(certificates.directory, CA))
+    ca = pem.read(os.path.join(certificates.directory, CA))
     deadlines = {}
     for name in issued:
         path = os.path.join(certificates.directory, name)
-        previous = readable_certificates(read_pem(path)) if name.startswith("client-") else []
+        previous = readable_certificates(pem.read(path)) if name.startswith("client-") else []
         if not previous:
             continue
         issuers = chain.issuers(previous, readable_certificates(ca))

@@ -8,16 +8,16 @@ from __future__ import annotations
 
 import base64
 import pathlib
-import re
 import typing as t
 
+from ....module_utils._base import pem
 from ....module_utils._base.errors import RaftError, os_error_as
+from ....module_utils._base.reading import decode
 from ....module_utils._cluster.backup.schedule import Schedule
 from ..._actions.controller import Values
 from ..._actions.host_programs import pack
 
 NO_TOKEN_YET = "a sealed server got no snapshot job. After unsealing, run the playbook holdfast.raft.snapshot_schedule"
-CERTIFICATE = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
 
 
 def apply_job(
@@ -65,5 +65,5 @@ def _program() -> str:
 def _certificates(path: str | None) -> str:
     """Return the certificates in a PEM file on the controller, without anything else that the file holds."""
     with os_error_as(RaftError, f"the cluster's CA {path} cannot be read"):
-        text = pathlib.Path(path).expanduser().read_text(encoding="utf-8", errors="replace") if path else ""
-    return "".join(f"{certificate}\n" for certificate in CERTIFICATE.findall(text))
+        content = pathlib.Path(path).expanduser().read_bytes() if path else b""
+    return "".join(map(str, pem.blocks(decode(content))))

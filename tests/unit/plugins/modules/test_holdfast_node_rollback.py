@@ -157,3 +157,15 @@ def test_a_server_that_verifies_its_clients_loads_a_changed_ca(host):
     options["tls_ca_content"] += Issued("next").pem
     assert host.run("renewed", **options)["done"][-1] == "reload"
     assert host.run("renewed", **options)["done"] == []
+
+
+@pytest.mark.parametrize(("state", "settings"), [("present", {}), ("present", {"log_level": "debug"}), ("renewed", {})])
+def test_a_reload_without_effect_fails_and_restores_the_files(host, monkeypatch, state, settings):
+    old = tls(host, OLD)
+    new = tls(host, OLD, new_key=True)
+    host.run(**old)
+    monkeypatch.setattr(tls_files, "RELOAD_TIMEOUT_S", 0)
+    monkeypatch.setattr(tls_files, "served", lambda _listen: tls_files.certificate_digest(old["tls_cert_content"]))
+    with pytest.raises(ModuleFailed, match=r"has not loaded its new certificate, so its previous .* were restored"):
+        host.run(state, **new, **settings)
+    assert has(host, old)

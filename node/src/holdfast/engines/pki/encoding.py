@@ -7,6 +7,7 @@ import base64
 import re
 from datetime import UTC, datetime
 
+from holdfast import decoding
 from holdfast.logical.response import ApiError
 
 INTEGER = 0x02
@@ -83,7 +84,7 @@ def bare_der(text: str) -> bytes:
     if "-" in text:
         return b""
     try:
-        der = base64.b64decode("".join(text.removeprefix("\N{BYTE ORDER MARK}").split()), validate=True)
+        der = base64.b64decode("".join(decoding.without_mark(text).split()), validate=True)
     except ValueError:
         return b""
     return der if der.startswith(bytes([SEQUENCE])) else b""

@@ -17,6 +17,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat, load_ssh_public_key
 
+from holdfast import decoding
 from holdfast.engines.asymmetric import PrivateKey, PublicKey, checked_public, reading
 from holdfast.logical.response import ApiError
 
@@ -56,7 +57,7 @@ class SshKey:
     @classmethod
     def parse(cls, text: str) -> SshKey:
         """Parse the field `public_key`, which is the line of a .pub file or its base64 part. Raises ApiError 400."""
-        text = text.removeprefix("\N{BYTE ORDER MARK}").lstrip()
+        text = decoding.without_mark(text).lstrip()
         for first_line, (form, option) in _OTHER_FORMS.items():
             if text.startswith(first_line):
                 command = f"ssh-keygen -i -m {option} -f FILE"

@@ -8,6 +8,7 @@ import time
 from cryptography.hazmat.primitives.asymmetric import ed25519
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
+from holdfast import decoding
 from holdfast.engines import asymmetric
 from holdfast.engines.asymmetric import PrivateKey
 from holdfast.engines.key_engine import KeyEngine, always, left_out, raw
@@ -89,9 +90,9 @@ class Ssh(KeyEngine):
             public = SshKey.of(key.public_key()).line
         else:
             with asymmetric.reading("private_key", "an RSA, ECDSA or Ed25519 key without a passphrase"):
-                key = asymmetric.load_private(private.lstrip("\ufeff"))
+                key = asymmetric.load_private(decoding.without_mark(private))
             await asymmetric.check_private(key, "private_key")
-            public = public.lstrip("\ufeff")
+            public = decoding.without_mark(public)
             if SshKey.parse(public).key != key.public_key():
                 raise ApiError(400, "public_key does not belong to private_key")
             line = SshKey.of(key.public_key()).line  # Hosts trust all that is published, so it must be this one key.

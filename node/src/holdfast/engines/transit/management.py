@@ -5,12 +5,12 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import json
 import re
 from collections.abc import Callable, Iterable, Mapping
 from datetime import datetime
 from typing import Any
 
+from holdfast import decoding
 from holdfast.engines import asymmetric
 from holdfast.engines.key_engine import KeyEngine, list_route
 from holdfast.engines.transit import keys, versions
@@ -213,7 +213,7 @@ async def _restore(engine: KeyEngine, request: MountRequest) -> None:
 
 async def _decode_backup(data: Mapping[str, Any]) -> Record:
     """Decode the field `backup` in steps, because it may have many megabytes."""
-    text = fields.string(data, "backup").removeprefix("\N{BYTE ORDER MARK}")
+    text = decoding.without_mark(fields.string(data, "backup"))
     if not text:
         raise ApiError(400, "missing backup")
     chunks = []
@@ -230,8 +230,6 @@ async def _decode_backup(data: Mapping[str, Any]) -> Record:
     content = b"".join(chunks)
     if pending.strip("=") or value_count * _MIN_BYTES_PER_VALUE > len(content):
         raise ValueError
-    if (encoding := json.detect_encoding(content)) != "utf-8":
-        content = content.decode(encoding).encode()
     backup: Record = await run_in_slices(stepwise.decode(content))
     return backup
 

@@ -15,6 +15,7 @@ from cryptography.exceptions import InvalidSignature, InvalidTag
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, padding, rsa, utils
 
+from holdfast import decoding
 from holdfast.engines.asymmetric import reading
 from holdfast.engines.transit.keys import Key
 from holdfast.engines.transit.versions import Version, to_base64
@@ -48,7 +49,7 @@ def _text(item: Item, field: str) -> str:
     text = fields.string(item, field)
     if len(text) > 4 * MAX_INPUT_BYTES:  # One entry of a batch could otherwise block the event loop.
         raise _too_long(field)
-    return text.removeprefix("\N{BYTE ORDER MARK}")
+    return decoding.without_mark(text)
 
 
 def _decoded(text: str, field: str) -> bytes:

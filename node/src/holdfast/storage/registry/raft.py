@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar
 
+from holdfast import pem
 from holdfast.hcl import environment
 from holdfast.hcl import values as v
 from holdfast.hcl.block import Block, as_blocks, from_plain
@@ -170,9 +171,9 @@ def _retry_join(block: Block, warnings: list[str]) -> RetryJoin:
     for key, target in RETRY_JOIN_FILES.items():
         if block.get(key):
             try:
-                found[target] = Path(v.string(block[key])).read_text(encoding="utf-8")
+                found[target] = pem.read(v.string(block[key]))
             except (OSError, ValueError) as error:
-                reason = error.strerror if isinstance(error, OSError) else "it is not a text file"
+                reason = error.strerror if isinstance(error, OSError) else "it is not a path"
                 raise ConfigError(f"{block.where(key)}: cannot read {key} {block[key]}: {reason}") from None
     stanza = RetryJoin(**found)
     if not stanza.has_target:

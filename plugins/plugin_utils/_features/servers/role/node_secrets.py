@@ -10,12 +10,13 @@ import datetime
 import hashlib
 import json
 import os
-import re
 import shlex
 import time
 import typing as t
 
+from .....module_utils._base import pem
 from .....module_utils._base.errors import MissingLibrary, RaftError
+from .....module_utils._base.reading import decode
 from .....module_utils._cluster.seal.key_parser import seal_key_in
 from .....module_utils._host.pki import certificate, chain, x509
 from ...._actions.controller import Values
@@ -23,20 +24,36 @@ from ...._ansible import vault_files
 
 
 def read_pem(loader: t.Any, options: Values, name: str, dry: bool) -> str:
-    """Return the content of a certificate or key. In a dry run, a missing file counts as empty."""
+    """Return the blocks of a certificate, a key or a CA, and nothing else.
+
+    Raise RaftError if there are none, or if one is damaged. In a dry run, a missing or damaged file counts as empty.
+    """
     path = options[f"{name}_src"]
     if options[f"{name}_content"] or not path:
-        return options[f"{name}_content"] or ""
-    try:
-        return re.sub(r"\r\n?", "\n", vault_files.read(loader, path).decode())
-    except UnicodeDecodeError:
-        with open(path, "rb") as packed:
-            reason = certificate.form(packed.read()).replace("FILE", shlex.quote(path))
-        raise RaftError(f"{path} {reason}. Nothing was changed") from None
-    except (OSError, ValueError) as exc:
-        if dry:
+        path = f"{name}_content"
+        content = (options[path] or "").encode(errors="replace")
+        if not content:
             return ""
-        raise RaftError(f"{path} cannot be read on the controller: {exc}. Nothing was changed") from None
+    else:
+        try:
+            content = vault_files.read(loader, path)
+        except (OSError, ValueError) as exc:
+            if dry:
+                return ""
+            raise RaftError(f"{path} cannot be read on the controller: {exc}. Nothing was changed") from None
+    text = decode(content)
+    kind, other_kind = (pem.KEY, pem.CERTIFICATE) if name == "tls_key" else (pem.CERTIFICATE, pem.KEY)
+    blocks = pem.only(text, kind)
+    if not blocks and pem.blocks(text, other_kind):
+        problem = "a certificate, but no key" if name == "tls_key" else "a key, but no certificate"
+        raise RaftError(f"{path} has {problem}: check whether two files are swapped. Nothing was changed")
+    if blocks and not pem.is_damaged(text):
+        return blocks
+    reason = certificate.form(content)
+    if dry and reason in (certificate.MISSING, certificate.DAMAGED):  # The run may still issue it again.
+        return ""
+    reason = reason.replace("FILE", shlex.quote(path)) if text.strip() else "is empty"
+    raise RaftError(f"{path} {reason}. Nothing was changed")
 
 
 def seal_with_keys(loader: t.Any, options: Values, dry: bool) -> str:
@@ -69,9 +86,7 @@ def _seal_key(loader: t.Any, path: str) -> str:
     Raise RaftError if it is unreadable or has no valid key.
     """
     try:
-        key = vault_files.read(loader, path).decode("utf-8-sig").strip()
-    except UnicodeDecodeError:
-        key = ""
+        key = decode(vault_files.read(loader, path)).strip()
     except OSError as exc:
         raise RaftError(
             f"{path}, the key with which the servers unseal themselves, cannot be read: {exc}. Nothing was changed"

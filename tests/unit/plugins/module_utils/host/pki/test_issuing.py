@@ -8,7 +8,6 @@ import os
 import pathlib
 import ssl
 import stat
-import textwrap
 import typing as t
 
 import pytest
@@ -258,12 +257,6 @@ def test_corporate_certificate_formats_are_validated_like_openssl(tmp_path: path
             (chain, leaf_key.private_bytes(pem, PrivateFormat.TraditionalOpenSSL, password)),
         ],
         "has the form of OpenSSH": [(chain, leaf_key.private_bytes(pem, PrivateFormat.OpenSSH, NoEncryption()))],
-        "is indented or quoted": [
-            (textwrap.indent(chain.decode(), "  ").encode(), key),
-            (chain, textwrap.indent(key.decode(), "\t").encode()),
-            (b'"' + chain + b'"', key),
-        ],
-        "they are swapped": [(key, chain)],
         "is damaged": [(chain[:300], key)],
     }
     files = tmp_path / "certificate", tmp_path / "key"

@@ -117,7 +117,7 @@ def test_only_a_settled_host_is_skipped(state, arguments, expected):
         ({}, {"retry_join": [{}]}, "holdfast_retry_join"),
         ({}, {"service_environment": '{"a b": "c"}'}, "holdfast_environment"),
         ({}, {"audit": "[{}]"}, "audit"),
-        ({}, {"tls_cert_content": "no certificate"}, "was not copied"),
+        ({}, {"tls_cert_content": "no certificate"}, "tls_cert_content is damaged, or is not PEM"),
         ({}, {"tls_key_src": "/missing/key"}, "cannot be read"),
         ({}, {"seal": '{"static": {}}', "seal_key_src": "/missing/key"}, "cannot be read"),
         ({}, {"seal": '{"static": {}}', "seal_key_src": "/dev/null"}, "must have its seal key as text"),
