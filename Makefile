@@ -209,7 +209,7 @@ demo: venv ## Demonstrate building, growing, shrinking, backing up and restoring
 .PHONY: lint
 lint: venv ## Run ruff and check the import contracts
 	cd node && ruff check . && ruff format --check . && lint-imports --no-cache --no-logo
-	ruff check plugins tests tools roles bench && ruff format --check plugins tests tools roles bench
+	ruff check plugins playbooks tests tools roles bench && ruff format --check plugins playbooks tests tools roles bench
 	PYTHONPATH=build $(BIN)/lint-imports --no-cache --no-logo
 
 .PHONY: check

@@ -74,3 +74,4 @@
         data:
           holdfast_result_snapshot: "{{ holdfast_plan.snapshot_file }}"
         per_host: false
+        aggregate: false

@@ -38,6 +38,7 @@
   holdfast.raft.raft_peer:
     node_ids: "{{ holdfast_plan.voters }}"
     non_voters: "{{ holdfast_plan.non_voters }}"
+    leaving: "{{ holdfast_plan.retired_ids }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_votes
   run_once: true

@@ -33,6 +33,7 @@ from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import can_serve_cipher, serve_cipher, with_decrypted_files
+from ..plugin_utils._plan.inventory.paths import export_persistent_paths
 from ..plugin_utils._plan.inventory.values import RunVariables
 from ..plugin_utils._plan.repeated import with_repeated
 
@@ -75,6 +76,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         if error := api_error(api):
             raise AnsibleActionFail(error)
         if not isinstance(api, dict):
+            export_persistent_paths(RunVariables(Templated(values, self._templar.template)))
             return values
         module = self._task.action.rpartition(".")[2]
         self._task.args = with_api_defaults(module, self._task.args, api)

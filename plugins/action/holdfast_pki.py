@@ -10,12 +10,15 @@ import typing as t
 
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
+from ..plugin_utils._actions.controller import Templated
 from ..plugin_utils._actions.forecast import is_users_play
 from ..plugin_utils._actions.proxy.action import uses_proxy
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import serve_cipher
 from ..plugin_utils._plan.inventory.extra_vars import refusal
+from ..plugin_utils._plan.inventory.paths import export_persistent_paths
 from ..plugin_utils._plan.inventory.unknown import host_errors
+from ..plugin_utils._plan.inventory.values import RunVariables
 
 
 class ActionModule(NormalAction):  # type: ignore[misc]
@@ -28,5 +31,6 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         # The collection's playbooks check their variables earlier.
         if is_role and is_users_play(variables) and (error := refusal(host_errors(variables))):
             return {"failed": True, "msg": error}
+        export_persistent_paths(RunVariables(Templated(variables, self._templar.template)))
         with serve_cipher(self):
             return dict(super().run(tmp, task_vars))

@@ -19,6 +19,7 @@ description:
   - Names a task that has been running for a while, and the hosts that have started it but not finished. A delegated
     task is shown as C(HOST -> DELEGATE).
   - A play whose tasks are all skipped is not shown.
+  - In your own plays, it names each task that changes something, and ends the run with a recap.
   - With C(--check), it names the tasks that would change something. With C(--diff), it shows the differences.
   - The C(make) targets in a checkout use this callback unless C(VERBOSE=1) is set.
 requirements:
@@ -35,8 +36,19 @@ options:
     ini:
       - section: callback_holdfast_brief
         key: progress_seconds
+  show_custom_stats:
+    description: Print the values of M(ansible.builtin.set_stats) at the end, as JSON.
+    type: bool
+    default: false
+    version_added: 0.10.0
+    env:
+      - name: ANSIBLE_SHOW_CUSTOM_STATS
+    ini:
+      - section: defaults
+        key: show_custom_stats
 """
 
+import json
 import re
 import sys
 import threading
@@ -46,6 +58,8 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.plugins.callback import CallbackBase
 from ansible.template import Templar
+
+from ..plugin_utils._ansible.task_results import Result, error_of, is_action, is_ours, message_lines, name_of
 
 POLL_INTERVAL_S = 0.2
 SKIPPING_S = 2.0  # A task that takes longer is not being skipped.
@@ -68,21 +82,6 @@ HOST_MODULES = (
     "snapshot_job",
     "snapshot_list",
 )
-
-
-class Result(t.NamedTuple):
-    """A task's result on the host with this name."""
-
-    host: str
-    task: t.Any
-    values: t.MutableMapping[str, t.Any]
-
-    @classmethod
-    def of(cls, result: t.Any) -> Result:
-        """Read Ansible's result, whose attributes are public since ansible-core 2.19."""
-        if hasattr(result, "result"):
-            return cls(result.host.get_name(), result.task, result.result)
-        return cls(result._host.get_name(), result._task, result._result)
 
 
 class RunningTask(t.NamedTuple):
@@ -118,6 +117,8 @@ class CallbackModule(CallbackBase):
         self._failed_items: dict[str, list[t.Mapping[str, t.Any]]] = {}  # of each host's current task
         self._problems: list[str] = []
         self._predicted_task = ""
+        self._is_our_play = True
+        self._has_users_tasks = False
         self._ended = threading.Event()
 
     def v2_playbook_on_start(self, playbook: t.Any) -> None:
@@ -130,6 +131,13 @@ class CallbackModule(CallbackBase):
 
     def v2_playbook_on_stats(self, stats: t.Any) -> None:
         self._ended.set()
+        self._heading = ""
+        if self._has_users_tasks:
+            for host in sorted(stats.processed):
+                counts = stats.summarize(host)
+                self._print(f"{host}: {' '.join(f'{name}={count}' for name, count in counts.items())}")
+        if stats.custom and self.get_option("show_custom_stats"):
+            self._print(json.dumps(stats.custom, indent=2, sort_keys=True, default=str))
 
     def v2_playbook_on_play_start(self, play: t.Any) -> None:
         """Remember the play.
@@ -139,6 +147,7 @@ class CallbackModule(CallbackBase):
         self._waits = {}  # First, so that the progress thread stops naming the previous play's task.
         self._latest_task = None
         self._play = play
+        self._is_our_play = is_ours(play)
         self._heading = ""
 
     def v2_runner_on_start(self, host: t.Any, task: t.Any) -> None:
@@ -149,9 +158,10 @@ class CallbackModule(CallbackBase):
                 heading += f": {host.get_name()}"
             self._play = None
             self._heading = heading
+        self._has_users_tasks = self._has_users_tasks or not self._is_our_play
         self._failed_items.pop(host.get_name(), None)
-        self._latest_task = self._running_task(_name(task))
-        if not _is_action(task, "pause"):  # It may be waiting at a prompt.
+        self._latest_task = self._running_task(name_of(task))
+        if not is_action(task, "pause"):  # It may be waiting at a prompt.
             self._waits[host.get_name()] = Wait(self._latest_task, _label(host, task))
 
     def v2_runner_on_skipped(self, result: t.Any) -> None:
@@ -162,18 +172,20 @@ class CallbackModule(CallbackBase):
         if not _is_closing_check(result.task):  # The summary stays at the end of a successful run.
             self._announce()
         self._handle_warnings(result.values)
-        if _is_action(result.task, "debug"):
-            for item in _items(result):
+        if is_action(result.task, "debug"):
+            for item in result.items:
                 self._print_message(item, result.task.args.get("var"))
         elif result.task.check_mode and result.values.get("changed") and self._predicted_task != result.task._uuid:
             self._predicted_task = result.task._uuid
-            self._print(f"  would change: {_name(result.task)}", "yellow")
+            self._print(f"  would change: {name_of(result.task)}", "yellow")
+        elif not result.task.check_mode and result.values.get("changed") and not self._is_our_play:
+            self._print(f"  changed: {result.host}: {name_of(result.task)}", "yellow")
 
     def v2_on_file_diff(self, result: t.Any) -> None:
         result = Result.of(result)
-        for item in _items(result):
+        for item in result.items:
             if item.get("changed") and item.get("diff") and (text := self._get_diff(item["diff"])):
-                self._print(f"{result.host}: {_name(result.task)}:\n{text}")
+                self._print(f"{result.host}: {name_of(result.task)}:\n{text}")
 
     def v2_runner_item_on_failed(self, result: t.Any) -> None:
         """Remember a failed item. Newer versions of ansible-core do not mark it in the result of the whole loop."""
@@ -209,23 +221,22 @@ class CallbackModule(CallbackBase):
     def _print_message(self, item: t.Mapping[str, t.Any], variable: t.Any) -> None:
         """Print the message or the variable of a debug task."""
         if "msg" in item and not variable:
-            lines = item["msg"] if isinstance(item["msg"], list) else str(item["msg"]).splitlines()
-            for line in lines:
-                self._print(str(line))
-                if str(line).startswith(PROBLEM):
-                    self._problems.append(str(line)[len(PROBLEM) :])
+            for line in message_lines(item):
+                self._print(line)
+                if line.startswith(PROBLEM):
+                    self._problems.append(line.removeprefix(PROBLEM))
         elif isinstance(variable, str) and variable in item:
             self._print(f"{variable}: {item[variable]}")
 
     def _print_failure(self, outcome: str, result: Result) -> None:
         """Print the host and the task, and each error that has not been printed yet."""
         failed = self._failed_items.pop(result.host, [result.values])
-        errors = [text for text in dict.fromkeys(map(_error, failed)) if text not in self._errors]
+        errors = [text for text in dict.fromkeys(map(error_of, failed)) if text not in self._errors]
         # A later task may add the errors in the servers' logs.
         printed_prefixes = [known.rstrip(".") + ". " for known in self._errors]
         self._errors.update(errors)
         errors = [_without_prefix(text, printed_prefixes) for text in errors]
-        heading = f"{result.host}: {_name(result.task)}: {outcome}"
+        heading = f"{result.host}: {name_of(result.task)}: {outcome}"
         repeats_problems = self._problems and all(problem in text for problem in self._problems for text in errors)
         if not errors:
             self._print(f"{heading}, with the same error", "red")
@@ -271,11 +282,6 @@ class CallbackModule(CallbackBase):
                 self._print(heading, "green")
 
 
-def _name(task: t.Any) -> str:
-    """Return a task's name without the name of its role."""
-    return str(task.name or task.action).strip()
-
-
 def _label(host: t.Any, task: t.Any) -> str:
     """Return the name of a host, followed by that of the host to which it delegates the task.
 
@@ -305,30 +311,8 @@ def _delegate(host: t.Any, task: t.Any) -> str:
         return UNKNOWN_DELEGATE
 
 
-def _is_action(task: t.Any, name: str) -> bool:
-    return task.action in (name, f"ansible.builtin.{name}", f"ansible.legacy.{name}")
-
-
 def _is_closing_check(task: t.Any) -> bool:
     return bool(task.action == "holdfast.raft.cluster_plan" and task.args.get("step") == "check_result")
-
-
-def _items(result: Result) -> list[t.Mapping[str, t.Any]]:
-    """Return the result of each item of a loop, or the only result of a task without one."""
-    is_loop = result.task.loop or result.task.loop_with
-    if not is_loop or not result.values.get("results"):
-        return [result.values]
-    return [item for item in result.values["results"] if not item.get("skipped")]
-
-
-def _error(result: t.Mapping[str, t.Any]) -> str:
-    """Return the message of a failed result, with the error output of its module or command."""
-    lines = [str(result.get("msg") or result.get("censored") or "no reason was given")]
-    for name in ("module_stderr", "stderr"):
-        output = str(result.get(name) or "").strip()
-        if output:
-            lines.append(output)
-    return "\n".join(lines)
 
 
 def _without_prefix(text: str, prefixes: t.Iterable[str]) -> str:

@@ -57,6 +57,7 @@ _raw:
   elements: str
 """
 
+import contextlib
 import functools
 import pathlib
 import re
@@ -150,13 +151,32 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         match no host.
         """
         _prepare_run()
+        try:
+            return self._hosts(terms, variables or {}, kwargs)
+        except AnsibleLookupError as exc:
+            self._report(exc.message, variables or {})
+            raise
+
+    def _report(self, error: str, variables: dict[str, t.Any]) -> None:
+        """Write the result of a run that is refused before its first task, and so before any callback hears of it."""
+        # pylint: disable=import-outside-toplevel
+        from ..module_utils._base.errors import RaftError
+        from ..plugin_utils._plan import result_file
+        from ..plugin_utils._plan.inventory.values import absolute
+
+        if path := absolute(self._templar.template(variables.get(result_file.VARIABLE))):
+            result = result_file.RunResult(check_mode=bool(context.CLIARGS.get("check")))
+            result.add_error(error)
+            with contextlib.suppress(RaftError):  # The refusal matters more.
+                result.write(path)
+
+    def _hosts(self, terms: list[str], play_variables: dict[str, t.Any], kwargs: dict[str, t.Any]) -> list[str]:
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
         from ..plugin_utils._plan.inventory.extra_vars import refusal_of
         from ..plugin_utils._plan.inventory.invocation import read_invocation
         from ..plugin_utils._plan.inventory.unmanaged import group_of
 
-        play_variables = variables or {}
         groups: dict[str, list[str]] = play_variables.get("groups") or {}
         group = group_of(groups, terms[0])
         if key := kwargs.get("planned"):

@@ -137,9 +137,11 @@ def run(module: AnsibleModule) -> dict[str, object]:
     params = module.params
     public_keys = [pgp.public_key(path) for path in params["pgp_key_files"] or []]
     ephemeral.check(
-        params["shares_file"] or params["backup_dir"], params["allow_ephemeral"] or bool(params["shares_command"])
+        params["shares_file"] or params["backup_dir"],
+        params["allow_ephemeral"] or bool(params["shares_command"]),
+        is_key=True,
     )
-    ephemeral.check(params["backup_dir"], params["allow_ephemeral"])
+    ephemeral.check(params["backup_dir"], params["allow_ephemeral"], is_key=True)
     if params["share_dir"] and public_keys:
         pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
     location = KeyLocation(params["shares_file"] or "", params["shares_command"] or [])

@@ -95,3 +95,39 @@ def test_keys_are_not_stored_in_an_awx_container(
         "inside an execution environment"
         not in play("restore", *inventory, *given, "-e", f"holdfast_persistent_paths={tmp_path}", home=tmp_path)[1]
     )
+
+
+@pytest.mark.parametrize("name", ["decommission", "recover_quorum", "rebuild"])
+def test_the_inventory_confirms_no_loss_of_data_and_the_result_file_says_so(inventory, tmp_path, name):
+    (tmp_path / "group_vars").mkdir()
+    (tmp_path / "group_vars" / "all.yml").write_text("{holdfast_confirm: 2026, holdfast_report_file: out/result.json}")
+    status, text = play(name, *inventory, home=tmp_path)
+    assert status != 0
+    assert "A value in the inventory does not count" in text
+    result = json.loads((tmp_path / "out" / "result.json").read_text())
+    assert (result["failed"], result["changed"], result["playbooks"], result["findings"]) == (True, False, [name], None)
+    assert "A value in the inventory does not count" in result["errors"][0]["message"]
+
+
+@pytest.mark.parametrize(
+    ("option", "error"),
+    [("holdfast_group=none", "no host in the group none"), ("holdfast_wait_timeout=never", "holdfast_wait_timeout")],
+)
+def test_a_run_that_is_refused_before_its_first_task_replaces_the_result_file(inventory, tmp_path, option, error):
+    (tmp_path / "result.json").write_text('{"failed": false}')
+    play("status", *inventory, "-e", option, "-e", "holdfast_report_file=result.json", home=tmp_path)
+    result = json.loads((tmp_path / "result.json").read_text())
+    assert result["failed"]
+    assert error in result["errors"][0]["message"]
+
+
+def test_the_result_file_names_the_findings_and_the_next_commands(inventory, tmp_path):
+    (tmp_path / "home" / "secrets").mkdir(parents=True)
+    (tmp_path / "home" / "secrets" / "init.json").write_text('{"keys": ["00"], "root_token": "planted"}')
+    _status, text = play("status", *inventory, "-e", "holdfast_report_file=result.json", home=tmp_path)
+    content = (tmp_path / "result.json").read_text()
+    result = json.loads(content)
+    assert result["failed"]
+    assert "quorum_lost" in [finding["rule"] for finding in result["findings"]]
+    assert all(step["command"] in text for step in result["next"])
+    assert "planted" not in content

@@ -103,7 +103,7 @@ TASKS = {
     "Adopt or migrate a cluster": "accept_differences undo_adoption migrate_from back convert leave_behind",
     "Store the data in PostgreSQL": "storage postgresql_url postgresql_controller_url postgresql_table",
     "Run in AWX": "allow_ephemeral persistent_paths adopt_home",
-    "Control a run": "confirm clean override force wait_timeout",
+    "Control a run": "confirm clean override force wait_timeout report_file",
 }
 TASK = """
 ### {title}

@@ -2,15 +2,19 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Detection of paths whose files are lost when a job of AWX or ansible-runner ends.
+"""Detection of paths whose files are lost when a job of AWX, ansible-runner or a CI service ends.
 
 AWX runs each job in a container, and discards the container afterwards. ansible-runner and ansible-navigator can also
 run directly on a machine, where they discard only their own temporary directories.
+
+A CI job can commit its records, or keep a snapshot as an artifact. Only keys are refused there, because a job that
+fails before its commit would lose the cluster.
 """
 
 from __future__ import annotations
 
 import os
+import pathlib
 import re
 import sys
 import tempfile
@@ -24,6 +28,11 @@ ARTIFACTS = "AWX_ISOLATED_DATA_DIR"  # ansible-runner always sets this, by defau
 EPHEMERAL_SIGNS = (AWX_DIRECTORY, ARTIFACTS)
 ENTRYPOINT = "/opt/builder/bin/entrypoint"
 PERSISTENT = "HOLDFAST_PERSISTENT_PATHS"  # The action plugins set this from holdfast_persistent_paths.
+TEST_CLUSTER = "HOLDFAST_TEST_CLUSTER"  # The action plugins set this for a local cluster.
+MOLECULE = "MOLECULE_EPHEMERAL_DIRECTORY"
+WORKING_COPIES = ("CI_PROJECT_DIR", "GITHUB_WORKSPACE")
+# GitLab's and GitHub's signs of a runner that serves one job
+DISPOSABLE_RUNNERS = {"CI_DISPOSABLE_ENVIRONMENT": "true", "RUNNER_ENVIRONMENT": "github-hosted"}
 JOB = "/runner"  # AWX's private directory for one job
 # non-persistent file systems; overlay is the container's own, or a mount with option O
 IN_MEMORY = ("tmpfs", "ramfs", "overlay", "squashfs")
@@ -58,6 +67,19 @@ def in_execution_environment() -> bool:
     return _below(artifacts, JOB) or not _is_plain_machine()
 
 
+def in_ci() -> bool:
+    """Return whether this is a CI job whose cluster is meant to outlast it."""
+    if os.environ.get(TEST_CLUSTER) or os.environ.get(MOLECULE):
+        return False
+    return os.environ.get("CI", "").lower() not in ("", "0", "false")
+
+
+def is_in_repository(path: str) -> bool:
+    """Return whether a path, which need not exist, is in a working copy of git."""
+    real_path = pathlib.Path(os.path.realpath(path))
+    return any(os.path.exists(directory / ".git") for directory in (real_path, *real_path.parents))
+
+
 def is_mounted(path: str, table: str) -> bool:
     """Return whether `path` is on a persistent mount in the container.
 
@@ -75,27 +97,31 @@ def is_mounted(path: str, table: str) -> bool:
     return mount.point != "/" and mount.file_system not in IN_MEMORY and "kubernetes.io~empty-dir" not in mount.source
 
 
-def loss_reason(path: str) -> str:
-    """Return why `path` would be lost at the end of this job, or ""."""
+def loss_reason(path: str, is_key: bool = False) -> str:
+    """Return why `path` would be lost at the end of this job, or "". `is_key` means the only copy of a key."""
+    place = ""
     if in_execution_environment():
-        place = "an execution environment"
-        is_lost = not is_mounted(path, _read_mount_table())
-    else:
+        if not is_mounted(path, _read_mount_table()):
+            place = "an execution environment"
+    elif _is_discarded_by_runner(path):
         place = "a temporary directory of ansible-runner"
-        is_lost = _is_discarded_by_runner(path)
-    return f"{path} would be written inside {place}, which is thrown away after the job" if is_lost else ""
+    elif is_key and in_ci():
+        place = _place_in_ci(path)
+    return f"{path} would be written inside {place}, which is thrown away after the job" if place else ""
 
 
-def loss_error(path: str, alternative: str = "") -> str:
+def loss_error(path: str, alternative: str = "", is_key: bool = False) -> str:
     """Return an error message if `path` would be lost at the end of this job, or "".
 
     `alternative` is advice for the message: an alternative to choosing another path.
     """
-    reason = loss_reason(path)
+    reason = loss_reason(path, is_key)
     if not reason:
         return ""
     safe_place = "mounted into it" if in_execution_environment() else "outside it"
     advice = f"{alternative}, or " if alternative else ""
+    if is_key and in_ci():
+        advice = f"run this on a machine that keeps its files, or {advice}"
     return (
         f"{reason}: {advice}name a path that is {safe_place} "
         "(in the playbooks: holdfast_home, or the variable for this path). If this path "
@@ -104,20 +130,33 @@ def loss_error(path: str, alternative: str = "") -> str:
     )
 
 
-def write_error(path: str, allow_ephemeral: bool, alternative: str = "") -> str:
-    """Return an error message if `path` would be lost with an AWX job or with the update of a collection, or "".
+def write_error(path: str, allow_ephemeral: bool, alternative: str = "", is_key: bool = False) -> str:
+    """Return an error message if `path` would be lost with a job or with the update of a collection, or "".
 
     `allow_ephemeral` accepts only the loss with the job.
     """
-    if job_error := loss_error(path, alternative):
+    if job_error := loss_error(path, alternative, is_key):
         return "" if allow_ephemeral else job_error
     return installed.write_error(path)
 
 
-def check(path: str, allow_ephemeral: bool, alternative: str = "") -> None:
+def check(path: str, allow_ephemeral: bool, alternative: str = "", is_key: bool = False) -> None:
     """Raise KeyStoreError if an irreplaceable file must not be written to `path`. See `write_error`."""
-    if error := write_error(path, allow_ephemeral, alternative):
+    if error := write_error(path, allow_ephemeral, alternative, is_key):
         raise KeyStoreError(error)
+
+
+def _place_in_ci(path: str) -> str:
+    """Return the temporary place of a CI job that holds `path`, or ""."""
+    real_path = os.path.realpath(os.path.expanduser(path))
+    if _is_declared_persistent(real_path):
+        return ""
+    if is_in_repository(real_path) or _below_any(real_path, map(os.environ.get, WORKING_COPIES)):
+        return "the working copy of a CI job"
+    is_disposable = any(os.environ.get(name) == value for name, value in DISPOSABLE_RUNNERS.items())
+    if is_disposable and not is_mounted(path, _read_mount_table()):
+        return "the runner of a CI job"
+    return ""
 
 
 def _is_plain_machine() -> bool:

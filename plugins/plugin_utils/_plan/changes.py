@@ -23,13 +23,14 @@ def of_run(inputs: RunInputs, plan: Plan) -> list[Change]:
     return list(inputs.playbook.changes(inputs, plan))
 
 
-def describe(inputs: RunInputs, changes: t.Iterable[Change]) -> list[str]:
+def describe(inputs: RunInputs, changes: t.Iterable[Change], follows_forecast: bool = False) -> list[str]:
     """Return a line for each change, or one that says that there is none, and then the notes and warnings."""
     changes = list(changes)
-    descriptions = _descriptions(changes)
-    lines = descriptions or ["nothing changed"]
+    done = descriptions(changes)
+    lines = done or ["nothing changed"]
     if inputs.check_mode:
-        lines = [f"would have {description}" for description in descriptions] or ["nothing would change"]
+        nothing = "nothing else would change" if follows_forecast else "nothing would change"
+        lines = [f"would have {description}" for description in done] or [nothing]
     lines += [change.note for change in changes if change.note]
     return [*lines, *(f"WARNING: {change.warning}" for change in changes if change.warning)]
 
@@ -41,7 +42,7 @@ def left_to_do(inputs: RunInputs, changes: t.Iterable[Change]) -> list[NextStep]
     return [step for change in changes for step in change.next_steps]
 
 
-def _descriptions(changes: t.Iterable[Change]) -> list[str]:
+def descriptions(changes: t.Iterable[Change]) -> list[str]:
     return [change.description for change in changes if change.description]
 
 
@@ -54,8 +55,8 @@ def summary_of(inputs: RunInputs, plan: Plan) -> Variables:
 def timeout_error(cluster: str, causes: t.Sequence[str], changes: t.Sequence[Change]) -> RaftError:
     """Return the error of a run after whose changes the cluster does not serve."""
     done = "This run changed nothing"
-    if descriptions := _descriptions(changes):
-        done = f"This run {'; '.join(descriptions)}. That was not undone"
+    if described := descriptions(changes):
+        done = f"This run {'; '.join(described)}. That was not undone"
     return TimedOut(
         f"timed out waiting for {cluster} to serve requests: {'; '.join(causes)}. {done}. Run the playbook status for "
         "the remedy"

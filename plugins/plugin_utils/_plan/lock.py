@@ -36,7 +36,7 @@ from ansible.errors import AnsibleLookupError
 from ansible.utils.display import Display
 
 from ...module_utils._base import durable
-from ...module_utils._base.ephemeral import in_execution_environment
+from ...module_utils._base.ephemeral import in_execution_environment, is_in_repository
 from ...module_utils._base.waiter import Waiter
 from ...module_utils._host.facts import text_of
 
@@ -230,8 +230,7 @@ def _lock_home_file(home: str) -> None:
     if is_new and not in_execution_environment():
         return
     durable.make_directories(home, 0o700)
-    is_in_git = any(os.path.exists(parent / ".git") for parent in path.parents)
-    _flock(str(path), _describe_run(), is_temporary=is_new and is_in_git)
+    _flock(str(path), _describe_run(), is_temporary=is_new and is_in_repository(home))
 
 
 def _flock(path: str, description: str, is_temporary: bool) -> None:

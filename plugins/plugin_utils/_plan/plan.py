@@ -64,6 +64,7 @@ class Plan(t.TypedDict, total=False):
     old_keys: str  # the controller's directory for the keys that a run replaces
     service: str  # the systemd unit of unmanaged servers, or empty for managed ones
     wanted: list[str]  # the hosts that should be members: the group without holdfast_remove
+    retired_ids: list[str]  # the node IDs of the hosts in holdfast_retired and holdfast_remove
     managed_hosts: list[str]  # the wanted hosts, if this collection manages their servers
     unmanaged_hosts: list[str]  # the wanted hosts, if their servers are unmanaged
     play_urls: list[str]  # the API addresses of the hosts in the play
@@ -105,6 +106,7 @@ class Plan(t.TypedDict, total=False):
     waiting: list[str]  # the outdated servers whose restart is postponed
     returning: list[str]  # the sealed or stopped servers that may have missed a new data key
     new_members: list[str]  # the hosts that are no members yet, and that the run joins
+    predicted_members: list[str]  # In check mode, those that an earlier playbook of the run would have joined.
     rotating: list[str]  # the hosts that get a new static seal key
     leaving: list[str]  # the node IDs of the members to remove
     leaving_hosts: list[str]  # the hosts of those members
@@ -119,7 +121,7 @@ class Plan(t.TypedDict, total=False):
 
 def kept(plan: PlanT) -> PlanT:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
-    dropped = ("made", "warnings", "changed", "failed", "deprecations", "exception", "ansible_facts")
+    dropped = ("made", "warnings", "changed", "failed", "deprecations", "exception", "ansible_facts", "begun")
     return t.cast(PlanT, {name: value for name, value in plan.items() if name not in dropped})
 
 

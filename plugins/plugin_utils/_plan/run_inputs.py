@@ -57,6 +57,7 @@ class RunInputs:
     used_overrides: list[Check] = dataclasses.field(default_factory=list)
     as_written: t.Callable[[str], Variables] = lambda _host: {}
     import_names: t.Collection[str] = ()
+    is_from_inventory: t.Callable[[str], bool] = lambda _name: False
     unseen_settings: t.Callable[[RunInputs], str] = lambda _inputs: ""  # Describes those that an import does not get.
     warn: t.Callable[[str], None] = lambda _text: None  # Prints at once, so that the text also comes before an error.
     _settings: dict[str, Variables] = dataclasses.field(default_factory=dict, init=False, repr=False)
@@ -73,6 +74,11 @@ class RunInputs:
     def home(self) -> str:
         """Return the cluster's directory on the controller, without reading the files in it."""
         return home_of(self.variables, self.name)
+
+    @property
+    def homes(self) -> list[str]:
+        """Return the home of each cluster that the run may change."""
+        return [self.home, old_inputs(self).home] if self.groups.get(self.old_group) else [self.home]
 
     @property
     def old_group(self) -> str:
@@ -326,6 +332,18 @@ class RunInputs:
         confirmed = self.variables.text("holdfast_confirm")
         return confirmed == cluster or (self.check_mode and not confirmed)
 
+    def confirmation_error(self, risk: str, dry_run_needs_it: bool = False) -> str:
+        """Return an error that begins with `risk`, unless this very run was confirmed with the cluster's name.
+
+        A confirmation in the inventory would hold for every run, so it cannot allow one that destroys data.
+        """
+        is_standing = self.is_from_inventory("holdfast_confirm")
+        confirmed = "" if is_standing else self.variables.text("holdfast_confirm")
+        if confirmed == self.name or (self.check_mode and not confirmed and not dry_run_needs_it):
+            return ""
+        place = " with -e. A value in the inventory does not count for this playbook" if is_standing else ""
+        return f"{risk} To confirm, set holdfast_confirm={self.name}{place}"
+
     def left_out(self, hosts: t.Iterable[str]) -> str:
         """Return those of the hosts that --limit leaves out, separated by commas."""
         return ", ".join(sorted(set(hosts) - set(self.initial_hosts)))
@@ -354,6 +372,7 @@ class RunInputs:
             "old_keys": self.paths.old_keys,
             "service": self.service,
             "wanted": self.wanted,
+            "retired_ids": [str(self.hostvars[host].get("holdfast_node_id") or host) for host in self.leavers],
             "managed_hosts": [] if self.service else self.wanted,
             "unmanaged_hosts": self.wanted if self.service else [],  # unmanaged servers
             "play_urls": [member.url for member in play_servers.values()],

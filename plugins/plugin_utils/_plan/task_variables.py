@@ -70,6 +70,10 @@ class TaskVariables:
                 self.warn(warning)
             check_templates(self.templar, host, variables, names)
 
+    def is_from_inventory(self, name: str) -> bool:
+        """Return whether a variable is set, but neither with `-e` nor in the import of the playbook."""
+        return name in self.values and name not in self.import_variables and name not in load_extra_vars(self.loader)
+
     def unseen_settings(self, inputs: RunInputs) -> str:
         """Describe the settings beside the user's playbooks that this playbook does not get, if there are any."""
         unseen = self._unseen(inputs, read_invocation(self.loader).directories)

@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base import symptoms
-from ...module_utils._base.ephemeral import in_execution_environment, under_runner
+from ...module_utils._base.ephemeral import in_ci, in_execution_environment, under_runner
 from ...module_utils._base.errors import RaftError
 from .._ansible.generated import GeneratedFiles
 from .._features.restore import standbys
@@ -20,7 +20,7 @@ from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
 from .._plan.plan import ModuleResult, Plan
 from .._plan.playbook import Lock, Playbook, Stage, Step
-from .._plan.run_inputs import RunInputs, old_inputs
+from .._plan.run_inputs import RunInputs
 from .._plan.validation import first_error
 
 
@@ -93,10 +93,7 @@ def take_lock(inputs: RunInputs) -> None:
         return
     if inputs.playbook.lock is Lock.IN_AWX and not in_execution_environment():
         return
-    homes = [inputs.home]
-    if inputs.old_group:
-        homes.append(old_inputs(inputs).home)
-    for home in sorted(homes):  # With one order, two migrations cannot wait for each other.
+    for home in sorted(inputs.homes):  # With one order, two migrations cannot wait for each other.
         lock.hold(home)
 
 
@@ -117,13 +114,21 @@ def run_step(
     if step.stage is Stage.PLAN:
         _protect_new_keys(inputs, run_module, t.cast(Plan, result))
     if step.stage:
-        result = {**inputs.described(), **closing_plan, **result}
+        result = {**inputs.described(), **closing_plan, **_predictions(inputs, plan, is_first), **result}
     if step.stage is Stage.PLAN and closing_plan:
         result.update(successors.plan_check(inputs, run_module, t.cast(Plan, result)))
 
     if notices := _override_notices(inputs, is_first):
         result["warnings"] = [*result.get("warnings", ()), *notices]
     return result
+
+
+def _predictions(inputs: RunInputs, plan: Plan, is_first: bool) -> Plan:
+    """Return the plan's entry for the servers that an earlier playbook of this dry run would have joined."""
+    if not inputs.check_mode or plan.get("home") != inputs.home:
+        return {}
+    joined = plan.get("new_members", ()) if is_first else ()
+    return {"predicted_members": [*plan.get("predicted_members", ()), *joined]}
 
 
 def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
@@ -177,8 +182,9 @@ def _protect_new_keys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> N
     """Raise RaftError if the keys that a plan creates would be lost. Mark a job's home for those of a new cluster."""
     if plan.get("seal_key_due"):
         installed.check(inputs, [inputs.seal_key])
-    if under_runner():
+    if under_runner() or in_ci():
         jobs.check_planned_keys(inputs, plan)
+    if under_runner():
         jobs.mark_new_home(inputs, run_module, plan)
 
 

@@ -212,7 +212,8 @@ def test_a_later_error_shows_only_what_it_adds(output: str) -> None:
 @pytest.mark.parametrize("prefix", ["", "_"], ids=["public names", "before ansible-core 2.19"])
 def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes(prefix: str) -> None:
     def result(values: dict[str, str]) -> types.SimpleNamespace:
-        return types.SimpleNamespace(**{f"{prefix}host": mock.Mock(), f"{prefix}task": task, f"{prefix}result": values})
+        fields = {f"{prefix}host": mock.Mock(), f"{prefix}task": task, f"{prefix}result": values}
+        return types.SimpleNamespace(**fields, warnings=[])
 
     callback = CallbackModule()
     display = callback._display = mock.Mock()
@@ -232,3 +233,12 @@ def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes(
 def test_a_task_for_the_whole_cluster_blames_no_host(module: str, run_once: bool, label: str) -> None:
     task = types.SimpleNamespace(action=f"holdfast.raft.{module}", run_once=run_once, delegate_to=None)
     assert _label(types.SimpleNamespace(get_name=lambda: "a"), task) == label
+
+
+def test_a_users_play_gets_its_changes_a_recap_and_its_statistics(tmp_path, monkeypatch):
+    monkeypatch.setenv("ANSIBLE_SHOW_CUSTOM_STATS", "true")
+    tasks = "{name: Change, set_stats: {data: {a: 1}}, changed_when: true}"
+    text = run(tmp_path, f"- {{hosts: all, gather_facts: false, tasks: [{tasks}]}}", "a,", progress_seconds=0)
+    assert "changed: a: Change" in text
+    assert "a: ok=1 failures=0 unreachable=0 changed=1" in text
+    assert '"a": 1' in text

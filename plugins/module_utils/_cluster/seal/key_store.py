@@ -249,7 +249,7 @@ class FileKeyStore:
 
     def _location_error(self) -> str:
         advice = "use shares_command (in the playbooks: holdfast_shares_command)"
-        return ephemeral.write_error(self.path, self._allow_ephemeral, advice)
+        return ephemeral.write_error(self.path, self._allow_ephemeral, advice, is_key=True)
 
     def _holds_pending(self) -> bool:
         """Return whether `PATH.pending` is still the file that `prepare` created, and was not removed or replaced."""

@@ -115,7 +115,7 @@ def files(directory: str, keys: t.Sequence[str]) -> list[str]:
 
 def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) -> None:
     """Raise KeyStoreError if a key share would overwrite a file, or be lost with the container of an AWX job."""
-    ephemeral.check(directory, allow_ephemeral)
+    ephemeral.check(directory, allow_ephemeral, is_key=True)
     for path in files(directory, keys):
         if os.path.lexists(path):
             raise KeyStoreError(

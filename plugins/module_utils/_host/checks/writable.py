@@ -27,6 +27,7 @@ RUN = "/run"
 KERNEL = ("/dev", "/proc", "/sys")
 STREAMS = ("/dev/stdout", "/dev/stderr")
 HOMES = ("/home", "/root", "/run/user")
+SYSTEM = ("/usr", "/boot", "/efi")
 TEMPORARY = ("/tmp", "/var/tmp")
 MAX_SOCKET_PATH = 107
 WORD = re.compile(r"""[-+]*(?:"([^"]*)"|'([^']*)'|(\S+))""")  # One word of a directive, with or without quotes.
@@ -62,7 +63,7 @@ def needs_of(options: Options, paths: InstancePaths, unit: bool, drop_ins: t.Cal
     for output in outputs:
         directory = view.directory_of(output)
         line = view.directive_for(output, directory)
-        if error := view.error(output, directory, line):
+        if error := view.error(output, directory, line, is_new=output not in installed):
             # A server starts without its scratch directory, so that is an error only in a new setting.
             if output.use != Use.SCRATCH or output not in installed:
                 errors.append(
@@ -140,8 +141,13 @@ class _View:
 
     def _is_open(self, path: str) -> bool:
         """Return whether the unit allows writes to `path` without a directive of ours."""
-        if not self._unit or self._last("ProtectSystem", "strict") != "strict":
+        if not self._unit:
             return True
+        protection = self._last("ProtectSystem", "strict")
+        if protection != "strict":
+            read_only = (*SYSTEM, "/etc") if protection == "full" else SYSTEM
+            if not (protection == "full" or self._is_on("ProtectSystem")) or not _is_in(path, read_only):
+                return True
         return self._is_declared(path) or (_is_in(path, HOMES) and not self._is_on("ProtectHome"))
 
     def _is_declared(self, path: str) -> bool:
@@ -182,9 +188,12 @@ class _View:
             return line
         return "" if self._is_open(os.path.join(directory, os.path.basename(output.path))) else line
 
-    def error(self, output: Output, directory: str, line: str) -> str:
+    def error(self, output: Output, directory: str, line: str, is_new: bool) -> str:
         """Return why the server could not write the output, and the remedy, or "". Assume that its unit has `line`."""
         cause = self._obstacle(output, directory, line)
+        is_for_others = output.use == Use.SOCKET or output.setting == "log_file"
+        if not cause and is_new and is_for_others and self._is_private(directory):
+            cause = "Its unit gives it a private /tmp and /var/tmp, in which no other program would find that file"
         if not cause:
             return self._owner_error(output)
         example = f"{_usual_parent(output)}/{self._paths.unit}-server"

@@ -87,7 +87,7 @@ def keep(params: t.Mapping[str, t.Any], check_mode: bool) -> dict[str, t.Any]:
             ephemeral.check(params["path"], False)
         return predicted
     if params["ca_rotation"] == BEGIN or not os.path.exists(os.path.join(params["path"], "ca.pem")):
-        ephemeral.check(params["path"], params["allow_ephemeral"])  # Only a CA's key is irreplaceable.
+        ephemeral.check(params["path"], params["allow_ephemeral"], is_key=True)  # Only a CA's key is irreplaceable.
     return _keep(params, check_mode)
 
 

@@ -13,6 +13,7 @@ import typing as t
 from ....module_utils._base import durable, versions
 from ....module_utils._base.ephemeral import in_execution_environment
 from ....module_utils._base.errors import NothingChanged, RaftError
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.results import Adoption, ClusterInfo
 from ....module_utils._cluster import audit
 from ....module_utils._host.facts import text_of
@@ -84,7 +85,8 @@ def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mo
     if command_line.is_awx_job(inputs.variables):
         template = command_line.template_name("adoption plan", inputs.variables)
         command = f"replace the repository's inventory with {path}, and launch {template}"
-    return {"changed": changed, "summary": [*lines, "next:", command]}
+    reported = {"next": [NextStep(command)._asdict()]}
+    return {"changed": changed, "summary": [*lines, "next:", command], "reported": reported}
 
 
 def setting_errors(server: Variables, variables: Values) -> list[str]:

@@ -36,12 +36,8 @@ def check_clean_confirmation(inputs: RunInputs) -> str:
 
 def check_decommission_confirmation(inputs: RunInputs) -> str:
     """Refuse to decommission a cluster unless holdfast_confirm is its name."""
-    if inputs.variables.text("holdfast_confirm") == inputs.name:
-        return ""
-    return (
-        f"The cluster {inputs.name} would be gone for good; nothing was changed. To confirm, set "
-        f"holdfast_confirm={inputs.name}"
-    )
+    risk = f"The cluster {inputs.name} would be gone for good; nothing was changed."
+    return inputs.confirmation_error(risk, dry_run_needs_it=True)
 
 
 def check_snapshot_directory(inputs: RunInputs) -> str:

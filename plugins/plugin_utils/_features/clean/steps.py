@@ -46,7 +46,7 @@ def clean(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> CleanPla
     if has_key_file and not is_recorded_owner and inputs.paths.certificates.known:
         # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
         info = raft_info(run_module, probe=False, tolerate=True, url=addresses, token_file=path)
-        owns_keys = bool(info.get("members"))
+        owns_keys = bool(info.get("members")) or _accepts_keys(run_module, addresses)
     key_user_urls = [*addresses, *owners] if is_recorded_owner else addresses
     return {
         "all_hosts": plan["all_hosts"],
@@ -56,6 +56,12 @@ def clean(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> CleanPla
         "keeps": has_key_file and not owns_keys,
         "owners": owners,
     }
+
+
+def _accepts_keys(run_module: RunModule, addresses: list[str]) -> bool:
+    """Return whether the cluster proves the stored keys. That works after their root token was revoked."""
+    proofs = run_module("raft_keys_info", tolerate=True, url=addresses)
+    return bool(proofs.get("shares", {}).get("status") == "proven")
 
 
 def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> ModuleResult:

@@ -52,11 +52,9 @@ def check_rebuild(inputs: RunInputs) -> str:
     """Refuse a rebuild without its confirmation, without the saved keys, or of a cluster that it cannot build."""
     left_out = inputs.left_out(inputs.wanted)
     missing = [path for path in (inputs.paths.keys.shares_file, inputs.seal_key) if path and not os.path.isfile(path)]
-    if not inputs.confirms(inputs.name):
-        error = (
-            "A rebuild loses all writes since its snapshot, and no old server may run, even one that cannot be "
-            f"reached. To confirm, set holdfast_confirm={inputs.name}"
-        )
+    risk = "A rebuild loses all writes since its snapshot, and no old server may run, even one that cannot be reached."
+    if unconfirmed := inputs.confirmation_error(risk):
+        error = unconfirmed
     elif inputs.foreign(installs=True) or inputs.in_database:
         error = f"A rebuild needs Raft storage, and servers that this collection installs; see {MANUAL}"
     elif left_out:

@@ -23,11 +23,9 @@ def check_raft_storage(inputs: RunInputs) -> str:
 
 def check_recovery_confirmation(inputs: RunInputs) -> str:
     """Refuse a recovery unless holdfast_confirm is the cluster's name."""
-    if inputs.confirms(inputs.name):
-        return ""
-    return (
+    return inputs.confirmation_error(
         f"Writes that only the lost servers of the cluster {inputs.name} have would be gone for good; nothing was "
-        f"changed. Run this with --check to see the survivors. To confirm, set holdfast_confirm={inputs.name}"
+        "changed. Run this with --check to see the survivors."
     )
 
 

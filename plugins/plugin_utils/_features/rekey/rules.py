@@ -41,7 +41,7 @@ def check_seal_key_rotation(inputs: RunInputs) -> str:
         inputs.previous_seal_key
     ):
         reason = f"could not store the new key: {error}"
-    elif storage_error := ephemeral.loss_error(inputs.seal_key):
+    elif storage_error := ephemeral.loss_error(inputs.seal_key, is_key=True):
         reason = f"would lose the new key: {storage_error}"
     else:
         return check_managed_servers(inputs) or addresses.check_loopback(inputs) or check_unique_settings(inputs)

@@ -122,6 +122,11 @@ def _advice(inputs: RunInputs, run_module: RunModule, moved: list[str], joining:
             seal += f" --limit {shlex.quote(','.join(host for host in inputs.members if host not in joining))}"
         playbooks.insert(0, playbook_arguments(seal, **_verification(inputs)))  # The recovery refuses a leader.
     commands = command_line.in_sequence(playbooks, inputs.variables)
+    if len(voters) > 2:
+        advice += (
+            ". To move without an outage, go back to the old addresses, and then remove and join one server at a time, "
+            f"as {MANUAL} describes"
+        )
     return f"{advice}. Otherwise stop the cluster and recover it at the new addresses, with: {commands}"
 
 

@@ -42,5 +42,5 @@ def check_seal_key_storage(inputs: RunInputs) -> str:
     """
     if not inputs.seal_key or os.path.isfile(inputs.seal_key) or inputs.variables.flag("holdfast_allow_ephemeral"):
         return ""
-    error = ephemeral.loss_error(inputs.seal_key)
+    error = ephemeral.loss_error(inputs.seal_key, is_key=True)
     return f"{error}. Nothing was changed" if error else ""

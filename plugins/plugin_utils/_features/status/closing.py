@@ -19,7 +19,7 @@ from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose
 from ..._plan import restore_record
-from ..._plan.changes import describe, left_to_do, of_run, summary_of, timeout_error
+from ..._plan.changes import describe, descriptions, left_to_do, of_run, summary_of, timeout_error
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
 from ..._plan.playbook import Change, Repair
@@ -83,19 +83,21 @@ def check_result(
         state_lines = summary["said"].splitlines() if isinstance(summary["said"], str) else summary["said"]
     if summary.get("shell") and not any(change.description for change in changes):
         changes.append(Change(f"updated {summary['shell_file']}"))
-    lines = describe(inputs, changes)
+    lines = describe(inputs, changes, follows_forecast=bool(plan.get("predicted_members")))
     if failed_hosts := [host for host in inputs.initial_hosts if host not in inputs.play_hosts]:
         lines.append(f"this run has failed on {', '.join(failed_hosts)}: see the error above")
     lines += [f"WARNING: {warning}" for warning in inputs.variables.value("_hf_closing_warnings") or ()]
     if plan.get("sealing_namespaces") and not summary and not inputs.check_mode:
         lines.append(f"WARNING: the change of leader has sealed {namespaces.describe(plan['sealing_namespaces'])}")
     lines += [*notes, *state_lines]
-    shown_steps = [NextStep(**fields) for fields in summary.get("next_steps", ())]
+    shown = summary.get("reported", {})
+    shown_steps = [NextStep(**fields) for fields in shown.get("next", ())]
     steps = [*new_steps(left_to_do(inputs, changes), shown_steps), *next_steps]
     if steps and not shown_steps:
         lines.append("next:")
     lines += printed(steps)
-    return {"summary": as_message(lines), "fingerprints": fingerprints}
+    reported = {**shown, "changes": descriptions(changes), "next": [step._asdict() for step in (*shown_steps, *steps)]}
+    return {"summary": as_message(lines), "fingerprints": fingerprints, "reported": reported}
 
 
 def _wait(

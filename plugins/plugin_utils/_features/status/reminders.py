@@ -17,7 +17,8 @@ import os
 import pathlib
 import typing as t
 
-from ....module_utils._base import durable
+from ....module_utils._base import durable, secret_files
+from ....module_utils._base.ephemeral import is_in_repository
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
@@ -41,6 +42,8 @@ def find_due(inputs: RunInputs, backups: t.Iterable[Backup], cluster_id: str, ha
     current: set[str] = set()
     for backup in backups:
         is_about_keys = inputs.paths.keys.place in backup.paths
+        if _is_in_git(backup):
+            continue
         try:
             fingerprints = _fingerprints(inputs, backup, cluster_id)
         except OSError:
@@ -59,6 +62,12 @@ def record(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResu
         with contextlib.suppress(OSError):
             durable.write_note(inputs.paths.reminders, text)
     return {}
+
+
+def _is_in_git(backup: Backup) -> bool:
+    """Return whether all keys of a reminder are encrypted in a repository. Each of its clones is then a backup."""
+    keys = [file for path in backup.paths for file in _files(path) if not file.endswith(".pem")]
+    return bool(keys) and all(is_in_repository(file) and secret_files.is_encrypted(file) for file in keys)
 
 
 def _read(path: str) -> set[str]:
@@ -84,5 +93,8 @@ def _fingerprints(inputs: RunInputs, backup: Backup, cluster_id: str) -> set[str
 
 def _contents(path: str) -> list[bytes]:
     """Return the content of a file, or of each file in a directory. Raise OSError if one cannot be read."""
-    files = [path, *glob.glob(f"{glob.escape(path)}/*")]
-    return [pathlib.Path(file).read_bytes() for file in files if os.path.isfile(file)]
+    return [pathlib.Path(file).read_bytes() for file in _files(path)]
+
+
+def _files(path: str) -> list[str]:
+    return [file for file in (path, *glob.glob(f"{glob.escape(path)}/*")) if os.path.isfile(file)]

@@ -35,6 +35,7 @@ from ..._plan import changes, command_line, jobs, restore_record, shell_file
 from ..._plan.inventory.values import Variables, flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan
+from ..._plan.result_file import Reported
 from ..._plan.run_inputs import RunInputs
 from . import key_summary, leader_needs, reminders, seal_migration, summary
 from .evidence import gather, missing_files, needed_files, uninspected, unread_elections, unread_snapshots
@@ -60,7 +61,7 @@ def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) 
 def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
     """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
 
-    The closing check prints the summary after the run's changes, and adds the commands that are not in `next_steps`.
+    The closing check prints the summary after the run's changes, and adds the commands that are not in `reported`.
     With `ends_run`, no closing check follows.
 
     The playbook repeats this step after it has read the logs of `log_hosts`, or has let `successor_hosts` try their
@@ -100,6 +101,10 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     findings = diagnose(evidence) if summary.is_built(info, run) else []
     if inputs.check_mode:
         findings = [finding for finding in findings if not _is_planned(finding, plan)]
+    if _awaits_shrink(inputs, plan, evidence):
+        findings = [finding for finding in findings if finding.rule != "unknown_member"]
+        shrink = NextStep(commands.playbook("shrink"), "to remove the retired servers")
+        run = dataclasses.replace(run, left_to_do=[*run.left_to_do, shrink])
     problems = summary.problems(findings)
     next_steps = summary.next_steps(info, run, findings, commands)
     if inputs.playbook.creates_cluster and not summary.is_built(info, run) and command_line.is_imported_dry_run():
@@ -117,16 +122,21 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     if _checks_successors(inputs, plan, evidence):
         successor_hosts = leader_needs.hosts_to_try(inputs, evidence)
     seal = seal_migration.state_of(evidence.nodes)
+    reported: Reported = {
+        "findings": [finding.as_dict(commands) for finding in findings],
+        "not_checked": [{"subject": check.subject, "of": check.of, "reason": check.reason} for check in unchecked],
+        "next": [step._asdict() for step in next_steps],
+    }
     result: ModuleResult = {
         "made": time.time(),
         "said": as_message(lines),
-        "next_steps": [step._asdict() for step in next_steps],
+        "reported": reported,
         "ends_run": fails or inputs.playbook.diagnoses,
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],
         "seal_type": seal.seal_type,
         "seal_migrates": seal.migrates,
         "has_new_seal": seal_migration.has_ended(inputs, plan, seal),
-        "findings": [finding.as_dict(commands) for finding in findings],
+        "findings": reported["findings"],
         "has_logs": has_logs,
         "log_hosts": hosts_to_inspect(inputs, evidence, findings),
         "tried_hosts": tried_hosts,
@@ -232,9 +242,15 @@ def as_message(lines: list[str]) -> str | list[str]:
 
 def _is_planned(finding: Finding, plan: Plan) -> bool:
     """Return whether a finding only says that check mode has not joined or removed the servers."""
-    if finding.server in plan.get("new_members", ()):
+    if finding.server in (*plan.get("new_members", ()), *plan.get("predicted_members", ())):
         return True
     return finding.rule == "unknown_member" and bool(plan.get("leaving"))
+
+
+def _awaits_shrink(inputs: RunInputs, plan: Plan, evidence: Evidence) -> bool:
+    """Return whether a build has left retired members to the playbook shrink, and there are no other unknown ones."""
+    unknown = {member.node_id for member in evidence.unmatched}
+    return inputs.playbook.builds and bool(unknown) and unknown <= set(plan.get("retired_ids", ()))
 
 
 def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Shell) -> list[str]:
@@ -439,4 +455,4 @@ def _workflow_stats(info: ClusterInfo) -> ModuleResult:
         "holdfast_result_leader": info["leader"],
         "holdfast_result_members": [member["node_id"] for member in info["members"]],
     }
-    return {"data": data, "per_host": False, "aggregate": True}
+    return {"data": data, "per_host": False, "aggregate": False}  # Otherwise a second playbook appends to them.

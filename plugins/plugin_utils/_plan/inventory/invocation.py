@@ -20,6 +20,8 @@ from ansible.utils.vars import load_extra_vars
 from jinja2 import StrictUndefined, TemplateError
 from jinja2.sandbox import SandboxedEnvironment
 
+from ..._ansible.task_results import has_our_playbooks
+
 IMPORT_KEYWORDS = ("import_playbook", "ansible.builtin.import_playbook", "ansible.legacy.import_playbook")
 
 
@@ -52,7 +54,7 @@ def _follow(
 ) -> bool:
     """Add the playbook `name` to the invocation, and return whether it may lead to one of ours."""
     path = directory / name
-    if name.startswith("holdfast.raft.") or _is_in_this_collection(path):
+    if name.startswith("holdfast.raft.") or has_our_playbooks(path.parent.resolve()):
         invocation.groups.add(str(variables.get("holdfast_group")))
         return True
     entries = _entries(loader, path)
@@ -81,15 +83,6 @@ def _render(name: str, variables: t.Mapping[str, t.Any]) -> str:
         return SandboxedEnvironment(undefined=StrictUndefined).from_string(name).render(variables)
     except (TemplateError, AnsibleError, TypeError):
         return name
-
-
-def _is_in_this_collection(playbook: pathlib.Path) -> bool:
-    """Return whether a file is one of our playbooks.
-
-    It may be in a clone, while the plugins are installed elsewhere.
-    """
-    directory = playbook.parent.resolve()
-    return directory.name == "playbooks" and (directory.parent / "plugins/lookup/cluster_hosts.py").is_file()
 
 
 def _entries(loader: DataLoader, playbook: pathlib.Path) -> list[t.Mapping[str, t.Any]]:

@@ -242,8 +242,15 @@ def home_of(variables: RunVariables, name: str) -> str:
     return _existing(variables.path("holdfast_home", f"{DEFAULT_HOMES}/{name}"))
 
 
+def _is_test_cluster(variables: RunVariables) -> bool:
+    """Return whether the cluster's servers are processes on the controller."""
+    return bool(variables.value("holdfast_local_dir") or variables.value("holdfast_state_dir"))
+
+
 def export_persistent_paths(variables: RunVariables) -> None:
-    """Make holdfast_persistent_paths known to this process, which ends with the task, and to its modules."""
+    """Tell this process, which ends with the task, and its modules where a job may store keys."""
+    if ephemeral.in_ci() and _is_test_cluster(variables):
+        os.environ[ephemeral.TEST_CLUSTER] = "1"
     if paths := variables.names("holdfast_persistent_paths"):
         os.environ[ephemeral.PERSISTENT] = os.pathsep.join(map(absolute, paths))
 

@@ -397,7 +397,14 @@ SETTINGS = {
         "int", "How many snapshots to try, from the newest backwards.", default="24"
     ),
     # General
-    "holdfast_confirm": Setting("str", "The name of the cluster, to confirm a dangerous change."),
+    "holdfast_confirm": Setting(
+        "str",
+        "The name of the cluster, to confirm a dangerous change. `decommission`, `recover_quorum` and `rebuild` do not "
+        "take it from the inventory.",
+    ),
+    "holdfast_report_file": Setting(
+        "path", "A file on the controller that gets the run's result as JSON, also after a failure."
+    ),
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal."),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120", scope=Scope.HOST),
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", default="true"),
@@ -494,6 +501,7 @@ COMMON_VARIABLES = (
     "holdfast_postgresql_url",
     "holdfast_wait_timeout",
     "holdfast_adopt_home",
+    "holdfast_report_file",
 )
 # The variables that a refusal or a procedure needs for one run. The AWX survey of each playbook that reads one asks
 # for it. None may be a command, a URL or the path of a credential, because anyone who launches a job can set it.

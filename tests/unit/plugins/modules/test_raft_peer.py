@@ -421,3 +421,8 @@ def test_members_on_several_lines_are_refused(lab, cluster):
 def test_an_even_number_of_voters_gets_a_warning(lab, cluster, warnings):
     run(lab.params(cluster, node_ids=["n3"], state="absent"))
     assert "has 4 voters, and stops if it loses 2 of them" in warnings[-1]
+
+
+def test_a_voter_that_is_about_to_leave_does_not_make_the_number_even(lab, cluster, warnings):
+    run(lab.params(cluster, node_ids=["n3"], state="absent", leaving=["n2"]))
+    assert not [warning for warning in warnings if "even number" in warning]

@@ -246,3 +246,23 @@ def test_the_log_of_a_removed_server_does_not_stop_a_new_one(place: pathlib.Path
         os.chown(path, 54321, 54321)
     found = needs(settings={"log_file": str(log)}, user="no-account-yet")
     assert (found.error, list(found.directories)) == ("", [str(log.parent)])
+
+
+@pytest.mark.parametrize(
+    ("protection", "directory", "needs_directive"),
+    [
+        ("yes", "/usr/absent", True),
+        ("yes", "/etc/absent", False),
+        ("full", "/etc/absent", True),
+        ("no", "/usr/a", False),
+    ],
+)
+def test_a_weaker_protection_still_covers_the_system(protection, directory, needs_directive):
+    found = needs(settings={"log_file": f"{directory}/log"}, drop_in=f"ProtectSystem={protection}\nUser=other")
+    assert found.directives == ([f"ReadWritePaths={directory}"] if needs_directive else [])
+
+
+@pytest.mark.parametrize("settings", [{"log_file": "/tmp/server.log"}, unix(address="/tmp/api")])
+def test_a_file_for_others_is_refused_in_the_private_tmp(settings):
+    assert "no other program would find" in needs(settings=settings).error
+    assert "no other program would find" not in needs(settings=settings, drop_in="PrivateTmp=no").error

@@ -4,14 +4,18 @@
 from __future__ import annotations
 
 import contextlib
+import os
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import FileKeyStore
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, validation
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, members, validation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.paths import export_persistent_paths
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage, Step
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import record_owners
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs, run_step
@@ -243,3 +247,54 @@ def test_a_job_keeps_the_default_cache_in_a_home_that_still_counts_as_empty(job,
         jobs.check_home(job("build"), servers())
     monkeypatch.delenv("AWX_PRIVATE_DATA_DIR")
     assert prepare_cache(variables, DEFAULT_CACHE) == DEFAULT_CACHE
+
+
+@pytest.fixture
+def in_clone(tmp_path, monkeypatch):
+    """Provide a function that returns the inputs of a CI job whose home is in its working copy."""
+    monkeypatch.setattr(os, "environ", {"CI": "true"})
+    (tmp_path / "clone" / ".git").mkdir(parents=True)
+    return lambda playbook, **given: run_inputs(playbook, **{"holdfast_home": f"{tmp_path}/clone/home", **given})
+
+
+def test_a_ci_job_keeps_no_new_keys_in_its_working_copy(in_clone, tmp_path):
+    assert "inside the working copy of a CI job" in validation.first_error(in_clone("rekey"))
+    assert "working copy" in validation.first_error(in_clone("build", holdfast_seal={"static": {}}))
+    assert "working copy" in FileKeyStore(f"{tmp_path}/clone/init.json").obstacle()
+    assert FileKeyStore(f"{tmp_path}/clone/init.json", allow_ephemeral=True).obstacle() == ""
+    with pytest.raises(RaftError, match="working copy"):
+        jobs.check_planned_keys(in_clone("build"), {"initialized": True, "certificates_due": True, "pki": {"path": ""}})
+    with pytest.raises(RaftError, match=r"has generated .* of this CI job"):
+        jobs.check_generated(in_clone("build"), servers(), [f"{tmp_path}/clone/password"])
+    assert ephemeral.loss_error(f"{tmp_path}/clone/home/snapshots") == ""
+
+
+def test_a_ci_job_keeps_keys_elsewhere_unless_its_runner_is_disposable(in_clone, tmp_path):
+    inputs = in_clone("rekey", holdfast_home=str(tmp_path / "lasting"))
+    assert validation.first_error(inputs) == ""
+    os.environ["RUNNER_ENVIRONMENT"] = "github-hosted"
+    assert "inside the runner of a CI job" in validation.first_error(inputs)
+
+
+@pytest.mark.parametrize(
+    ("environment", "variables"),
+    [
+        ({"CI": "false"}, {}),
+        ({"MOLECULE_EPHEMERAL_DIRECTORY": "/tmp/molecule"}, {}),
+        ({}, {"holdfast_local_dir": "/tmp/local"}),
+        ({}, {"holdfast_persistent_paths": ["/"]}),
+    ],
+)
+def test_test_clusters_and_lasting_paths_are_exempt_in_ci(in_clone, environment, variables):
+    os.environ.update(environment)
+    export_persistent_paths(RunVariables(variables))
+    assert validation.first_error(in_clone("rekey")) == ""
+
+
+@pytest.mark.parametrize(("cluster_id", "owners"), [("ours", URLS), ("another", OTHERS)])
+def test_the_key_file_follows_its_cluster_to_new_addresses(tmp_path, cluster_id, owners):
+    inputs = run_inputs("build", holdfast_home=str(tmp_path))
+    record_owners(tmp_path / "secrets" / "init.json", *OTHERS)
+    members.write(inputs.paths.mark, members.Members("holdfast", cluster_id, OTHERS))
+    jobs.record_members(inputs, servers())
+    assert inputs.paths.keys.owners == owners

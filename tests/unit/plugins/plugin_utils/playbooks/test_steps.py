@@ -207,8 +207,14 @@ def test_shrink_selects_the_servers_to_remove_and_wipe(
 
 @pytest.mark.parametrize(
     ("noted", "known", "keeps"),
-    [("https://n1:8200", False, False), ("https://m1:8200", False, True), ("", False, True), ("", True, False)],
-    ids=["noted", "of another cluster", "unknown", "tried"],
+    [
+        ("https://n1:8200", False, False),
+        ("https://m1:8200", False, True),
+        ("", False, True),
+        ("", True, False),
+        ("https://old:8200", False, False),
+    ],
+    ids=["noted", "of another cluster", "unknown", "tried", "proven at new addresses"],
 )
 def test_clean_keeps_keys_that_belong_to_another_cluster(
     tmp_path: pathlib.Path, noted: str, known: bool, keeps: bool
@@ -224,7 +230,8 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
         "holdfast_home": str(tmp_path),
     }
     run_module = Servers(
-        raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []}
+        raft_info=[members("n1") if known else {}, {"nodes": []}] if noted != "https://n1:8200" else {"nodes": []},
+        raft_keys_info={"shares": {"status": "proven" if noted == "https://old:8200" else "wrong"}},
     )
     found = clean.clean(run_inputs("clean", **given), run_module, {"all_hosts": ["n1", "n2", "n3"]})
     assert found["keeps"] == keeps

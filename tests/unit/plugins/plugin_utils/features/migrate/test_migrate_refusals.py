@@ -77,7 +77,9 @@ def test_the_keys_must_outlast_the_run(tmp_path: pathlib.Path, monkeypatch: pyte
     monkeypatch.setattr(
         ephemeral,
         "loss_reason",
-        lambda path: f"{path} would be written in a container" if path == f"{tmp_path}/new/secrets/init.json" else "",
+        lambda path, is_key=False: (
+            f"{path} would be written in a container" if path == f"{tmp_path}/new/secrets/init.json" else ""
+        ),
     )
     assert "init.json would be written" in rules.inventory_error(*both(tmp_path, holdfast_allow_ephemeral=allowed))
 

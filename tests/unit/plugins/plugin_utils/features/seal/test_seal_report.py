@@ -72,7 +72,9 @@ def report(product, states, sealed, forwarding="", result=None, **options):
     ],
 )
 def test_a_successful_run_reports_every_server(states, sealed, options, lines):
-    assert report("Vault", states, sealed, **options) == {"summary": lines, "fault": ""}
+    found = report("Vault", states, sealed, **options)
+    assert (found["summary"], found["fault"]) == (lines, "")
+    assert [step["command"] for step in found["reported"]["next"]] == [line for line in lines if "systemctl" in line]
 
 
 @pytest.mark.parametrize(

@@ -359,7 +359,7 @@ def test_a_run_reports_its_changes_and_then_the_state(playbook, before, options,
 
 def summary_with(steps):
     said = ["cluster prod is healthy", *(["next:"] if steps else []), *printed(steps)]
-    return {**SUMMARY, "said": said, "next_steps": [step._asdict() for step in steps]}
+    return {**SUMMARY, "said": said, "reported": {"next": [step._asdict() for step in steps]}}
 
 
 @pytest.mark.parametrize("shown", [[], [NextStep(". env")]])

@@ -96,3 +96,11 @@ def test_everything_is_due_while_the_record_is_unusable(home):
     record.unlink()
     record.mkdir()
     assert remind(home) == remind(home) == EVERYTHING
+
+
+def test_keys_that_are_encrypted_in_a_repository_get_no_reminder(home):
+    for name in ("secrets/init.json", "pki/ca.key", "old-keys/first.keys.json"):
+        (home / name).write_text("$ANSIBLE_VAULT;1.1;AES256\n3030\n")
+    assert remind(home, succeeds=False) == EVERYTHING
+    (home / ".git").mkdir()
+    assert remind(home) == ["old-keys"]

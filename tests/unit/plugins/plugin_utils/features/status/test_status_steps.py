@@ -85,7 +85,7 @@ def test_a_note_is_printed_above_its_command(lab, cluster, tmp_path, monkeypatch
     assert (heading, note, "#" in command) == ("next:", "# only if it may:", False)
     assert result["fault"].endswith(f"Next (only if it may): {command}")
     assert result["findings"][0]["commands"] == [f"{command}   # only if it may"]
-    assert result["next_steps"] == [{"command": command, "note": "only if it may", "host": ""}]
+    assert result["reported"]["next"] == [{"command": command, "note": "only if it may", "host": ""}]
 
 
 def test_the_diagnosis_after_a_rebuild_does_not_repeat_the_table(lab, cluster, tmp_path):
