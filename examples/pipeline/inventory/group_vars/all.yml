@@ -1,0 +1,54 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+---
+repository: "{{ inventory_dir | holdfast.raft.repository }}"
+holdfast_cluster_name: production
+holdfast_home: "{{ repository }}/clusters/production"
+
+# For GitLab. Put in your server and the ID of your project.
+ci_issuer: {oidc_discovery_url: "https://gitlab.example"}
+ci_any_branch: {project_id: "22"}
+ci_main_branch: {project_id: "22", ref_type: branch, ref: main, ref_protected: "true"}
+
+# For GitHub:
+# ci_issuer: {oidc_discovery_url: "https://token.actions.githubusercontent.com"}
+# ci_any_branch: {repository: acme/secrets}
+# ci_main_branch: {repository: acme/secrets, ref: refs/heads/main, environment: production}
+
+holdfast_config:
+  # The logins of the jobs
+  - {path: sys/auth/ci, data: {type: jwt}}
+  - {path: auth/ci/config, data: "{{ ci_issuer }}"}
+  - path: sys/policies/acl/ci-read
+    data: {policy: "{{ lookup('ansible.builtin.file', repository ~ '/policies/ci-read.hcl') }}"}
+  - path: sys/policies/acl/ci-write
+    data: {policy: "{{ lookup('ansible.builtin.file', repository ~ '/policies/ci-write.hcl') }}"}
+  - path: auth/ci/role/check
+    data:
+      role_type: jwt
+      user_claim: sub
+      bound_audiences: [production]
+      bound_claims: "{{ ci_any_branch }}"
+      token_policies: [ci-read, holdfast-status]
+      token_ttl: 10m
+      token_max_ttl: 1h
+  - path: auth/ci/role/apply
+    data:
+      role_type: jwt
+      user_claim: sub
+      bound_audiences: [production]
+      bound_claims: "{{ ci_main_branch }}"
+      token_policies: [ci-read, ci-write, holdfast-members]
+      token_ttl: 10m
+      token_max_ttl: 4h
+
+  # What applications.yml needs
+  - {path: sys/auth/approle, data: {type: approle}}
+  - {path: sys/mounts/apps, data: {type: kv-v2}}
+  - path: sys/policies/acl/web
+    data:
+      policy: |
+        path "apps/data/web/*" { capabilities = ["read"] }
+  - {path: auth/approle/role/web, data: {token_policies: [web], token_ttl: 1h, secret_id_ttl: 720h}}
+  - {path: sys/mounts/pki, data: {type: pki, config: {max_lease_ttl: 87600h}}}
+  - {path: pki/root/generate/internal, data: {common_name: Applications, issuer_name: applications, ttl: 87600h}}
+  - {path: pki/roles/web, data: {allowed_domains: [example], allow_subdomains: true, ttl: 720h, max_ttl: 720h}}
