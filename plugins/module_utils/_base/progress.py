@@ -9,11 +9,14 @@ The list belongs to the process, which runs one module. It therefore survives an
 
 from __future__ import annotations
 
+import os
+import traceback
 import typing as t
 
 from . import symptoms
 from .errors import RaftError
 
+MAX_FRAMES = 4
 MAX_LISTED = 12
 
 _changes: list[str] = []
@@ -35,6 +38,14 @@ def failure_of(error: RaftError, note: str = "") -> dict[str, t.Any]:
     result = failure(str(error), **error.details)
     result["msg"] += note
     return {**result, **symptoms.as_result([*error.symptoms, *symptoms.of_connections(error)])}
+
+
+def crash_of(error: Exception) -> dict[str, t.Any]:
+    """Return the arguments of `fail_json` for an unexpected exception. `fail_json` masks the secrets in them."""
+    frames = traceback.extract_tb(error.__traceback__)[-MAX_FRAMES:]
+    places = ", ".join(f"{os.path.basename(frame.filename)}:{frame.lineno}" for frame in frames)
+    message = f"the module crashed with {type(error).__name__}: {error} (at {places}). Please report that as a bug"
+    return failure(message, exception=traceback.format_exc())
 
 
 def failure(message: str, **details: t.Any) -> dict[str, t.Any]:

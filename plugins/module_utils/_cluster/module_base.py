@@ -425,6 +425,8 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
         module.fail_json(**progress.failure_of(exc))
     except OSError as exc:
         module.fail_json(**progress.failure(f"{exc}. Remove the cause, and run again"))
+    except Exception as exc:  # Ansible would show it without masking, or not at all.
+        module.fail_json(**progress.crash_of(exc))
     else:
         module.exit_json(**result)
     raise AssertionError("this line cannot be reached, because exit_json and fail_json end the process")

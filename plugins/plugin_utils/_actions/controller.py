@@ -177,10 +177,18 @@ def run_module(action: ActionBase, values: Values, module: str, tolerate: bool =
     with serve_cipher(action):
         result = action._execute_module(f"holdfast.raft.{module}", arguments, task_vars=values)
     _note_connections(result)
+    if result.get("failed"):
+        result["msg"] = _describe_failure(module, result)
     if result.get("failed") and not tolerate:
-        message = str(result.get("msg") or f"the module {module} failed without a message")
-        raise RaftError(message, *symptoms.of_result(result))
+        raise RaftError(result["msg"], *symptoms.of_result(result))
     return {name: value for name, value in result.items() if name != "invocation"}
+
+
+def _describe_failure(module: str, result: Values) -> str:
+    """Return a failed module's message. If it crashed before it could report that, return its exception."""
+    if error_lines := str(result.get("module_stderr") or "").strip().splitlines():
+        return f"the module {module} crashed: {error_lines[-1]}"
+    return str(result.get("msg") or internals.describe_exception(result) or f"the module {module} failed")
 
 
 def _note_connections(result: Values) -> None:

@@ -111,3 +111,9 @@ def is_in_role(task: t.Any) -> bool:
 def plugin_name(plugin: t.Any) -> str:
     """Return the name under which Ansible keeps a plugin's settings."""
     return str(plugin._load_name)
+
+
+def describe_exception(result: t.Mapping[str, t.Any]) -> str:
+    """Return the message of the exception in a module's result, or "". Since ansible-core 2.19, it is an object."""
+    exception = result.get("exception") or ""
+    return str(getattr(getattr(exception, "event", None), "msg", exception))

@@ -8,6 +8,7 @@ import hashlib
 import json
 import os
 import pathlib
+import sys
 import typing as t
 from contextlib import ExitStack
 from unittest import mock
@@ -16,6 +17,7 @@ import pytest
 from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.tests.unit.plugins import refusals, sync_watch
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Clock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab, make_tls
@@ -75,6 +77,8 @@ def _run_once(main: t.Callable[[], None], params: dict[str, t.Any], check: bool 
         raise ModuleEnded(basic.remove_values(result, self.no_log_values))
 
     def fail(self: basic.AnsibleModule, msg: str, **result: t.Any) -> t.NoReturn:
+        if (crash := sys.exc_info()[1]) and "exception" in result and not isinstance(crash, RaftError):
+            raise crash  # Otherwise a crash could pass for the refusal that a test expects.
         _check_masked(main, self)
         raise ModuleFailed(basic.remove_values({"msg": msg, **result}, self.no_log_values))
 

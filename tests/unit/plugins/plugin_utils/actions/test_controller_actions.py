@@ -5,10 +5,13 @@ from __future__ import annotations
 
 import errno
 import os
+import subprocess
+import sys
 from unittest import mock
 
 import pytest
 from ansible.errors import AnsibleActionFail
+from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import api, files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
@@ -124,3 +127,50 @@ def test_a_migration_step_repeats_no_order_and_only_plans_in_check_mode(monkeypa
 def test_a_migration_leaves_check_mode_only_for_temporary_files(module, checks):
     assert migration.in_check_mode(run_inputs(check_mode=True), module) == checks
     assert not migration.in_check_mode(run_inputs(), module)
+
+
+CRASHING_PLAY = """
+- hosts: localhost
+  gather_facts: false
+  tasks:
+    - crash: {}
+"""
+CRASHING_ACTION = """
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import controller
+
+class ActionModule(controller.Action):
+    def _run(self, task_vars):
+        values = controller.use_controller(self, task_vars)
+        return controller.run_module(self, values, "raft_info", url="https://127.0.0.1:1", token="s.planted")
+"""
+# This makes every request raise an exception that quotes its token, in a fork and in a new process.
+CRASHING_REQUESTS = """
+import requests
+
+def crash(self, request, **options):
+    raise TypeError("no such token " + str(request.headers.get("X-Vault-Token", "s.planted")))
+
+requests.Session.send = crash
+"""
+
+
+@pytest.mark.parametrize("forks", ["1", "0"])
+def test_a_crash_below_a_step_shows_its_exception_without_the_secrets(tmp_path, forks):
+    (tmp_path / "action_plugins").mkdir()
+    (tmp_path / "action_plugins/crash.py").write_text(CRASHING_ACTION)
+    (tmp_path / "sitecustomize.py").write_text(CRASHING_REQUESTS)
+    (tmp_path / "play.yml").write_text(CRASHING_PLAY)
+    environment = {
+        **os.environ,
+        "HOLDFAST_FORK": forks,
+        "PYTHONPATH": str(tmp_path),
+        "ANSIBLE_COLLECTIONS_PATH": str(ROOT / "build"),
+    }
+    command = [sys.executable, "-m", "ansible", "playbook", "-v", "play.yml"]
+    process = subprocess.run(
+        command, cwd=tmp_path, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
+    )
+    output = process.stdout + process.stderr
+    assert "crashed with TypeError: no such token" in output
+    assert "sitecustomize.py:5" in output
+    assert "planted" not in output
