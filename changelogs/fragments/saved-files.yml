@@ -10,3 +10,7 @@ breaking_changes:
 bugfixes:
   - Certificates, CAs, TLS keys, PGP keys and seal keys may have a byte order mark, be UTF-16, or be joined from several
     files. That also holds for the files that the holdfast server and its command read.
+  - A key file under SOPS, age or git-crypt is named as such, and its ciphertext is not sent as a token.
+  - api_objects - a field such as ``username`` that repeats the end of its path needs no record. Pruning spares the
+    built-in objects of the OpenID provider.
+  - config_export - an object with a control character in its name is listed as left out.

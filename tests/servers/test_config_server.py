@@ -299,3 +299,15 @@ def test_aliases_and_members_that_are_not_declared_lose_their_access(server, set
     assert (aliases("ann"), aliases("bob")) == ({}, {"auth/people/": "anna"})
     assert not server.read(group)["member_entity_ids"]
     assert settles(absent("identity/entity/name/bob"))["deleted"] == ["identity/entity/name/bob"]
+
+
+def test_a_field_that_repeats_the_name_needs_no_record(server, apply):
+    token = limited(server, 'path "auth/*" { capabilities = ["create", "read", "update"] }')
+    user = {**entry("auth/people/users/Kim.Lee", username="Kim.Lee"), "create_only": {"password": "first"}}
+    assert [apply(user, token=token)["changed"] for _run in range(2)] == [True, False]
+
+
+@pytest.mark.parametrize("path", ["sys/policies/password/p", "sys/quotas/rate-limit/q", "sys/config/cors"])
+def test_a_feature_that_only_holdfast_lacks_is_named(apply, path):
+    with pytest.raises(ModuleFailed, match=f"holdfast does not support {path}; the same playbooks can deploy OpenBao"):
+        apply(entry(path, enabled=True), check=True)

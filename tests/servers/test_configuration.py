@@ -377,3 +377,13 @@ def test_the_servers_warnings_are_shown(server: SingleServer, monkeypatch: pytes
     expected = server.request("PUT", role["path"], role["data"]).json()["warnings"]
     assert expected
     assert warnings == [f"auth/warns/role/long: {text}" for text in expected]
+
+
+if LIVE:
+
+    @pytest.mark.live
+    @pytest.mark.parametrize("server", [LIVE], indirect=True)
+    def test_the_built_in_objects_of_the_openid_provider_are_not_pruned(server: SingleServer) -> None:
+        server.call("identity/oidc/key/extra", algorithm="ES256")
+        folders = [f"identity/oidc/{name}" for name in ("key", "provider", "assignment")]
+        assert apply(server, prune=folders)["deleted"] == ["identity/oidc/key/extra"]

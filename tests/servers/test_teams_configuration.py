@@ -337,6 +337,7 @@ def fill(server: SingleServer) -> None:
     write("sys/mounts/apps", type="kv-v2", description="{{ not a variable }}", config={"max_lease_ttl": "9h"})
     write("sys/auth/misplaced", type="userpass", options={"max_lease_ttl": "1h"})
     write("identity/group", name="above", member_group_ids=[write("identity/group", name="/admins")["data"]["id"]])
+    write("identity/group", name="bell\x07")
     write("sys/auth/token/tune", default_lease_ttl="2h")
     accessors = {}
     for kind in ("userpass", "approle", "jwt"):

@@ -126,6 +126,8 @@ def api_path(raw_path: t.Any) -> str:
     path = raw_path.strip().strip("/")
     if {"", ".", ".."} & set(path.split("/")):
         raise RaftError(f"{path} has an empty or relative part; give the path after /v1/, such as sys/mounts/apps")
+    if re.search(r"[\x00-\x1f\x7f-\x9f]", path):
+        raise RaftError(f"{path!r} has a control character, which no server accepts in a path")
     for pattern, replacement in ALIASES:
         path = re.sub(pattern, replacement, path)
     return path

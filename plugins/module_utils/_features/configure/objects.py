@@ -15,8 +15,9 @@ import typing as t
 from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound, RaftError, TimedOut
 from ..._base.waiter import Waiter
+from ..._cluster.session import is_holdfast
 from ..._http.client import Client, Response
-from . import ca, identity, key_facts, mounts, path_help, secret_fields, values
+from . import ca, identity, key_facts, mounts, path_help, secret_fields, spelling, values
 from .change import Change
 from .entries import POLICIES, Entry, Fields, suggestion
 
@@ -30,6 +31,14 @@ SETTINGS = re.compile(r"config(/(?!.*(rotate|generate|reset|reload|tidy)).+)?")
 SENT_TO = "(mount)"
 # The mount types whose names ignore case.
 CASELESS = ("userpass", "approle", "token", "cert", "jwt", "oidc", "kubernetes", "identity")
+NOT_IN_HOLDFAST = (
+    "sys/config/cors/",
+    "sys/config/ui/",
+    "sys/namespaces/",
+    "sys/plugins/",
+    "sys/policies/password/",
+    "sys/quotas/",
+)
 GENERATES = re.compile(r"generate(_\w*key)?")
 
 
@@ -59,6 +68,10 @@ def read(client: Client, waiter: Waiter, path: str, query: str = "") -> Fields |
             what = "listed" if query else "read, so it is an action and not an object; run it once yourself"
             raise Unreadable(f"{path} cannot be {what}") from exc
         if exc.says(*server_texts.NO_SUCH_PATH):
+            if f"{path}/".startswith(NOT_IN_HOLDFAST) and is_holdfast(client):
+                raise RaftError(
+                    f"holdfast does not support {path}; the same playbooks can deploy OpenBao, which has it"
+                ) from exc
             raise RaftError(f"the server has no path {path} ({'; '.join(exc.errors)}); check its spelling") from exc
         if isinstance(exc, NotFound) or (exc.status in (400, 500) and server_texts.NO_SUCH_OBJECT.search(text)):
             return None
@@ -142,7 +155,10 @@ def _compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) 
     fixed: Fields = {}
     if "public_key" in actual and generates_key(entry, table):
         fixed = key_facts.of_ssh_key(entry.data, actual["public_key"])
-    return Change(entry, actual, values.differing(entry.data, actual), fixed=fixed)
+    # A field such as username repeats the end of the path, and the server does not return it.
+    differing = values.differing(entry.data, actual)
+    differing = [name for name in differing if name in actual or not spelling.is_own_name(name, entry)]
+    return Change(entry, actual, differing, fixed=fixed)
 
 
 def with_hidden_fields(change: Change, table: mounts.Table) -> Change:

@@ -18,6 +18,8 @@ from . import mounts, objects
 from .entries import POLICIES, Entry, api_path
 
 BUILT_IN_POLICIES = ("root", "default", "default-ceiling", "response-wrapping", "control-group")
+# Objects that OpenBao and Vault create by themselves, and refuse to delete.
+BUILT_IN = ("identity/oidc/key/default", "identity/oidc/provider/default", "identity/oidc/assignment/allow_all")
 OWN_PREFIX = "holdfast-"  # The playbooks write the objects with such names.
 # Paths that are never pruned, each with the reason.
 REFUSED = (
@@ -60,6 +62,7 @@ def undeclared(
     named = {spelling(entry.path) for entry in entries}
     if not version:  # An entry such as role/web/role-id also names the role.
         named |= {path.rpartition("/")[0] for path in named}
+    named.update(BUILT_IN)
     if directory == POLICIES:
         named |= {f"{POLICIES}/{name}" for name in BUILT_IN_POLICIES}
     undeclared_paths = []

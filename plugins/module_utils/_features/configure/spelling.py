@@ -14,7 +14,7 @@ import typing as t
 
 from . import values
 from .change import Change
-from .entries import Fields
+from .entries import Entry, Fields
 
 MASK = re.compile(r"x{5,}|\*{3,}|<redacted>")
 LEFT_TO_THE_SERVER = ("system", "default")
@@ -67,6 +67,11 @@ def stored_forms(name: str, wanted: Fields, actual: Fields) -> Fields:
     return forms
 
 
+def is_own_name(name: str, entry: Entry) -> bool:
+    """Return whether a declared field only repeats the name at the end of the entry's path."""
+    return name.endswith("name") and str(entry.data[name]).lower() == entry.path.rpartition("/")[2].lower()
+
+
 def is_accepted(name: str, before: Fields | None, after: Change, listed: t.Callable[[], t.Collection[str]]) -> bool:
     """Return whether the server has accepted a field that differs right after it was written.
 
@@ -78,9 +83,8 @@ def is_accepted(name: str, before: Fields | None, after: Change, listed: t.Calla
     forms = stored_forms(name, after.entry.data, actual)
     has_acted = any(before is None or before.get(field) != value for field, value in forms.items())
     if name not in actual:
-        is_own_name = name.endswith("name") and str(wanted).lower() == path.rpartition("/")[2].lower()
         is_instruction = not LIMIT.search(name)  # A limit that no read shows is not enforced.
-        if is_own_name or (has_acted and before is not None):
+        if is_own_name(name, after.entry) or (has_acted and before is not None):
             return True
         if forms or is_instruction:
             return name in listed()
