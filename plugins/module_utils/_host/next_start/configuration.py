@@ -132,6 +132,8 @@ def listener_urls(launch: Launch) -> list[str]:
 def check_ports(launch: Launch) -> t.Iterator[Obstacle]:
     """Find addresses on which the server could not listen."""
     if launch.pid and not launch.open_files:
+        if not launch.is_edited:  # The server has opened these very ports.
+            return
         raise NotPossible("this account may not see the server's sockets")
     for number, url in enumerate(listener_urls(launch)):
         host, port = endpoint(url)

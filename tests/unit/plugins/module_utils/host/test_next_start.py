@@ -296,7 +296,7 @@ def test_deleted_data_is_found_below_a_detached_mount(host: Host, monkeypatch: p
 def test_deleted_data_is_found_without_the_open_files(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     host.shell("rm -r data/*")
     monkeypatch.setattr(data.Launch, "open_files", {})
-    assert "missing or empty" in host.trial(not_checked=2).obstacles[0]["cause"]
+    assert "missing or empty" in host.trial(not_checked=1).obstacles[0]["cause"]
 
 
 @pytest.mark.parametrize("is_edited", [False, True])
@@ -305,7 +305,7 @@ def test_hidden_files_have_another_reason_after_an_edit(
 ) -> None:
     monkeypatch.setattr(data.Launch, "open_files", {})
     monkeypatch.setattr(data.Launch, "is_edited", is_edited)
-    not_checked = host.trial(not_checked=2)._probes.not_checked
+    not_checked = host.trial(not_checked=2 if is_edited else 1)._probes.not_checked
     assert any(check.kind == "hidden_files" for check in not_checked) != is_edited
 
 
