@@ -25,6 +25,12 @@ HEAD_BYTES = 8192  # The start of a file, in which its header is looked for.
 # The lines that YAML, its comments, encrypt_string and git put around a ciphertext.
 WRAPPING = re.compile(r"|---|#.*|Encryption successful|\S+:|(.*\s)?!vault\s*[|>][-+]?|([<=>|])\2{6}( .*)?")
 CONFLICT_MARKER = re.compile(r"(?m)^(<{7}|={7}|>{7})")
+# The marks of files that other programs have encrypted, each with what to do.
+OTHER_CIPHERS = (
+    (re.compile(rb"ENC\[AES256_GCM,data:"), "SOPS", "decrypt it with sops --decrypt"),
+    (re.compile(rb"\A\s*(age-encryption\.org/|-----BEGIN AGE ENCRYPTED)"), "age", "decrypt it with age --decrypt"),
+    (re.compile(rb"\A\0GITCRYPT\0"), "git-crypt", "run git-crypt unlock"),
+)
 SOCKET_VARIABLE = "HOLDFAST_CIPHER_SOCKET"
 SOCKET_TIMEOUT_S = 60
 PASSWORD_ADVICE = "give its password with --ask-vault-pass, --vault-password-file or --vault-id"
@@ -88,6 +94,7 @@ def read(path: str) -> bytes:
     """Return a file's plaintext. Raises OSError, or KeyStoreError if it cannot be decrypted."""
     content = _stored_bytes(path)
     if not _holds_ciphertext(content[:HEAD_BYTES]):
+        check_plain(content, path)
         return content
     if os.path.realpath(path) in DECRYPTED:
         return DECRYPTED[os.path.realpath(path)]
@@ -95,6 +102,16 @@ def read(path: str) -> bytes:
         return cipher.decrypt(_ciphertext(content))
     except KeyStoreError as exc:
         raise KeyStoreError(f"{path} is encrypted with Ansible Vault and cannot be decrypted: {exc}") from None
+
+
+def check_plain(content: bytes, source: str) -> None:
+    """Raise KeyStoreError if a program other than Ansible Vault has encrypted `content`."""
+    for mark, program, remedy in OTHER_CIPHERS:
+        if mark.search(content):
+            raise KeyStoreError(
+                f"{source} is encrypted with {program}: {remedy}, or read the keys with a command. See Use another "
+                "tool in docs/operate/keys-in-git.md"
+            )
 
 
 def write(path: str, plaintext: bytes, like: str = "") -> None:

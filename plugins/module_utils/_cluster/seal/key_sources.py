@@ -35,7 +35,9 @@ def saved_key_files(directories: t.Iterable[str], ending: str = "keys.json") -> 
 
 def from_command(argv: t.Sequence[str]) -> bytes | None:
     """Run `ARGV read` and return its output, or None if that is empty. Raises KeyStoreError if the command fails."""
-    return call(argv, "read").strip() or None
+    output = call(argv, "read")
+    secret_files.check_plain(output, f"the output of {argv[0]} read")
+    return output.strip() or None
 
 
 def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:

@@ -185,3 +185,21 @@ def test_keys_are_read_from_a_command() -> None:
 def test_a_missing_file_is_reported() -> None:
     with pytest.raises(KeyStoreError, match="/no/such cannot be read: No such file or directory"):
         from_file("/no/such")
+
+
+@pytest.mark.parametrize(
+    ("content", "program"),
+    [
+        (b'{"root_token": "ENC[AES256_GCM,data:cm9vdA==,iv:aXY=,tag:dGFn,type:str]", "sops": {}}', "SOPS"),
+        (b"age-encryption.org/v1\n-> X25519 a2V5\n\xff", "age"),
+        (b"-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n-----END AGE ENCRYPTED FILE-----\n", "age"),
+        (b"\0GITCRYPT\0\xff", "git-crypt"),
+    ],
+)
+def test_a_file_that_another_program_has_encrypted_is_named(tmp_path, content: bytes, program: str) -> None:
+    path = tmp_path / "keys"
+    path.write_bytes(content)
+    with pytest.raises(KeyStoreError, match=f"keys is encrypted with {program}: "):
+        from_file(str(path))
+    with pytest.raises(KeyStoreError, match=f"sh read is encrypted with {program}: "):
+        from_command(["sh", "-c", 'cat "$0"', str(path)])
