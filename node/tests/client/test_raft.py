@@ -103,7 +103,8 @@ def test_cluster(cluster: Cluster, tmp_path: Path) -> None:
     assert table[0].split() == ["Node", "Address", "State", "Voter"]
     assert sorted(line.split()[0] for line in table[2:]) == ["n0", "n1", "n2"]
     state = json.loads(third("operator", "raft", "autopilot", "state", "-format=json").stdout)
-    assert (state["Healthy"], state["FailureTolerance"], state["Servers"]["n0"]["ID"]) == (state["healthy"], 1, "n0")
+    assert (state["Healthy"], state["FailureTolerance"], state["Servers"]["n0"]["ID"]) == (True, 1, "n0")
+    assert "healthy" not in state
     assert len(json.loads(third("operator", "members", "-format=json").stdout)["Nodes"]) == 3
     assert set(state["servers"]) == {"n0", "n1", "n2"}
 

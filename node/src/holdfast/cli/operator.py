@@ -90,7 +90,7 @@ def init(
     if only_status:
         done = bool(client.get("sys/init")["initialized"])
         if form:
-            show({"Initialized": done, "initialized": done}, form)
+            show({"Initialized": done}, form)
         else:
             click.echo("Vault is initialized" if done else "Vault is not initialized")
         context.exit(0 if done else 2)
@@ -203,7 +203,7 @@ def members(client: Client, form: str) -> None:
     """List the nodes of the cluster (sys/ha-status)."""
     answer = client.get("sys/ha-status")
     if form:
-        show({**exported({"nodes": answer["data"]["nodes"]}), **answer}, form)
+        show(exported({"nodes": answer["data"]["nodes"]}), form)
         return
     rows = [
         (

@@ -199,7 +199,7 @@ def autopilot_state(client: Client, form: str) -> None:
     data = answer["data"]
     if form:
         servers = {node_id: exported(server) for node_id, server in data["servers"].items()}
-        show({**data, **exported({"non_voters": None, **data, "servers": servers})}, form)
+        show(exported({"non_voters": None, **data, "servers": servers}), form)
         return
     click.echo(f"Healthy:               {str(data['healthy']).lower()}")
     click.echo(f"Failure Tolerance:     {data['failure_tolerance']}")
