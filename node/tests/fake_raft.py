@@ -251,8 +251,9 @@ class FakeCluster:
 
     reads = format = 7
 
-    async def finish_upgrade(self) -> None:
+    async def finish_upgrade(self, limit: int | None = None) -> None:
         assert self.is_leader()
+        self.format = max(self.format, min(self.reads, limit or self.reads))
 
     async def add_server(
         self, node_id: str, address: str, permanent_non_voter: bool, reads: int = 0, public_key: bytes = b""

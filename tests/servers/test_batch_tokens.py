@@ -61,7 +61,7 @@ def test_a_move_keeps_the_setting_and_ends_the_tokens(tmp_path, inward):
         assert any("batch tokens from" in note and "auth/jobs/role/job" in note for note in report["notes"])
         assert token_types(new) == ["default-batch", "batch", "batch"]
         snapshot = gzip.decompress(new.request("GET", "sys/storage/raft/snapshot").content)
-        assert (b"core/format-7" in snapshot, b"sys/token/batch/" in snapshot) == (inward, False)
+        assert b"sys/token/batch/" not in snapshot
         auth = log_in(new)
         assert auth["token_type"] == "batch"
         for token, status in ((auth["client_token"], 200), (old_token, 403)):

@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import gzip
 import pathlib
 import runpy
 import time
@@ -145,7 +144,6 @@ def test_roles_crls_and_tokens_move(pair, inward):
         output = convert(snapshot, "holdfast", keys, "--dry-run", "--leave-behind=auth/cert/").stdout
         assert "you have named it" in output
         assert "cert-listener" not in output
-        assert b"core/format-6" in gzip.decompress(new.request("GET", "sys/storage/raft/snapshot").content)
 
 
 def test_a_declared_method_settles_and_is_exported(server, tmp_path):

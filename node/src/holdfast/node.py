@@ -24,8 +24,8 @@ from holdfast.config.tree import needs_restart
 from holdfast.core import storage_keys
 from holdfast.core.audit_reload import AuditReloader, check_start
 from holdfast.core.core import HoldfastCore
-from holdfast.core.paths import Paths
 from holdfast.core.pipeline.pipeline import Pipeline
+from holdfast.core.router import Router
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.snapshot_sealer import CurrentSeal
 from holdfast.http.accept import ConnectionSlots
@@ -80,7 +80,7 @@ class Node:
         try:
             self.storage = storage = self.config.storage.open(self._backend_context())
             await storage.start()
-            self.core = make_core(storage, self.config, self.router.paths, self.seals)
+            self.core = make_core(storage, self.config, self.router, self.seals)
             await self.core.seal_config_cache.load()
             if self.config.seal is not None and self.config.seal.weakness and not self.core.initialized():
                 raise NodeError(self.config.seal.weakness)
@@ -244,7 +244,7 @@ class Node:
         return tuple(headers)
 
 
-def make_core(storage: Backend, config: Config, paths: Paths, seals: ConfiguredSeals) -> HoldfastCore:
+def make_core(storage: Backend, config: Config, router: Router, seals: ConfiguredSeals) -> HoldfastCore:
     """Create the core on top of a storage backend."""
     return HoldfastCore(
         storage,
@@ -252,7 +252,8 @@ def make_core(storage: Backend, config: Config, paths: Paths, seals: ConfiguredS
         cluster_name=config.cluster_name,
         api_addr=config.api_addr,
         logger=logging.getLogger("holdfast.core"),
-        paths=paths,
+        paths=router.paths,
+        routes=router.routes,
         seals=seals,
         limits=TtlLimits(config.default_lease_ttl, config.max_lease_ttl),
         lockouts=config.user_lockout,

@@ -68,6 +68,7 @@ async def api(request: pytest.FixtureRequest) -> AsyncIterator[Api]:
         api_addr="http://127.0.0.1:1",
         logger=logging.getLogger("holdfast.core"),
         paths=router().paths,
+        routes=router().routes,
     )
     server = HttpServer(
         Application(Context(Pipeline(core, router()))), Listener(address=("127.0.0.1", 0), tls_disable=True)

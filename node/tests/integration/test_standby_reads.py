@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of reads on standbys, in single-version and mixed-version clusters."""
+"""Tests of reads on standbys."""
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 
 import pytest
@@ -11,8 +10,6 @@ import pytest
 from tests.integration.harness import Server, ServerGroup
 
 pytestmark = pytest.mark.slow
-
-EARLIER = "tests.integration.earlier_version"
 
 
 def here(server: Server, path: str, token: str | None = None) -> int:
@@ -54,26 +51,3 @@ def test_standbys_answer_what_was_acknowledged_a_moment_before(make_cluster: Cal
         assert leader.post("sys/rotate").status == 204
     assert leader.post("auth/token/revoke", {"token": parent}).status == 204
     assert {here(server, "kv0/a", token) for server in others for token in batch_tokens} == {403}
-
-
-def test_an_earlier_version_in_the_same_cluster(make_cluster: Callable[[int], ServerGroup]) -> None:
-    """A standby of this version serves reads only if the leader's version supports them."""
-    cluster = make_cluster(3)
-    cluster.mount()
-    old = standbys(cluster)[0]
-    assert old.stop() == 0
-    old.program = [sys.executable, "-m", EARLIER]
-    old.start()
-    cluster.unseal(old)
-    for leads in (False, True):
-        if leads:
-            while cluster.leader() is not old:
-                assert cluster.leader().post("sys/step-down").status == 204
-        leader = cluster.leader()
-        for number in range(30):
-            assert leader.post("secret/data/a", {"data": {"v": number}}).status == 200
-            for server in cluster.servers.values():
-                assert server.get("secret/data/a").data["data"] == {"v": number}, server.node_id
-        for server in standbys(cluster):
-            assert here(server, "secret/data/a") == (307 if leads or server is old else 200)
-    assert not any("Traceback" in server.log.read_text() for server in cluster.servers.values())

@@ -168,6 +168,7 @@ def make_node(
         "api_addr": f"http://{node_id}.test:8200",
         "logger": LOGGER,
         "paths": _ROUTER.paths,
+        "routes": _ROUTER.routes,
     }
     core = HoldfastCore(storage, **{**fields, **options})
     if cluster is not None:
@@ -186,6 +187,7 @@ async def restarted(node: Node, **options: Any) -> Node:
         api_addr="http://x.test:8200",
         logger=LOGGER,
         paths=_ROUTER.paths,
+        routes=_ROUTER.routes,
         **options,
     )
     if node.cluster is not None:

@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from holdfast.api.tune import CONFIG_NAMES, TUNE_ROUTE, check_token_type, config_of
+from holdfast.api.tune import CONFIG_NAMES, TUNE_ROUTE, config_of
 from holdfast.auth.registry import AUTH
 from holdfast.core.core import HoldfastCore
 from holdfast.core.mounts.entry import AUTH_PATH, BUILT_IN, MountEntry
@@ -14,7 +14,6 @@ from holdfast.core.mounts.table import Mount
 from holdfast.core.policy.acl import Acl
 from holdfast.core.request import AuthRequirement, Request
 from holdfast.core.router import Route
-from holdfast.core.upgrade_guard import require_format
 from holdfast.engines.registry import ENGINES
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical import fields
@@ -93,8 +92,6 @@ async def _enable(core: HoldfastCore, request: Request) -> Response | None:
     )
     config = fields.mapping(data, "config") or {}
     entry.config = config_of(entry, config, mounts.limits)
-    require_format(core.cluster, kind.since, f"a mount of {kind.kind}")
-    await check_token_type(core.unsealed(), entry, config)
     await mounts.enable(entry)
     ignored = {name: value for name, value in config.items() if name not in CONFIG_NAMES}
     warnings = surplus_warnings(ignored, TUNE_ROUTE, prefix="config.")

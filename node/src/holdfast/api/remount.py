@@ -6,7 +6,6 @@ from __future__ import annotations
 from holdfast.core.core import HoldfastCore
 from holdfast.core.request import Request
 from holdfast.core.router import Route
-from holdfast.core.upgrade_guard import ROLES_AND_MOVES_FORMAT, require_format
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import ApiError, Operation, Response
@@ -25,7 +24,6 @@ async def _move(core: HoldfastCore, request: Request) -> Response:
     for name, path in paths.items():
         if path != path.strip():
             raise ApiError(400, f"'{name}' path cannot contain trailing whitespace")
-    require_format(core.cluster, ROLES_AND_MOVES_FORMAT, "moving a mount")
     state = core.unsealed()
     move_id = await state.moves.begin(paths["from"] + "/", paths["to"] + "/")
     await state.in_background(state.moves.finish)

@@ -17,7 +17,6 @@ from holdfast.core.metrics import LAST_SNAPSHOT_KEY
 from holdfast.core.request import BodyFormat, Namespaces, Request
 from holdfast.core.router import Route
 from holdfast.core.seal.rekey_response import RESPONSE_KEY
-from holdfast.core.upgrade_guard import later_prefixes
 from holdfast.logical.response import ApiError, Operation, Response, unsupported_path
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
@@ -123,7 +122,7 @@ async def _replace(core: HoldfastCore, request: Request, *, force: bool) -> Resp
     restorer, stream = _restorer(core), request.stream
     assert stream is not None
     try:
-        await restorer.restore(stream, force, later_prefixes(core.cluster))
+        await restorer.restore(stream, force)
     except SnapshotError as error:
         raise ApiError(400, str(error)) from None
     warnings = [*restorer.status.warnings, *await core.state_warnings()]

@@ -17,7 +17,6 @@ from holdfast.core.mounts.entry import AUTH_PATH, PROTECTED, MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.request import Request
 from holdfast.core.router import Route
-from holdfast.core.upgrade_guard import ROLES_AND_MOVES_FORMAT, SAFEGUARDS_FORMAT, require_format
 from holdfast.engines.registry import ENGINES
 from holdfast.logical import fields
 from holdfast.logical.path_spec import Parameter
@@ -71,8 +70,6 @@ async def _tune(core: HoldfastCore, request: Request) -> Response | None:
         for item in _TUNE:
             if item.name in data and not item.name.startswith(("audit_non_hmac_", "force_no_cache")):
                 raise ApiError(400, f"cannot tune parameter {item.name} of {entry.path}")
-    if entry.table == "auth":
-        require_format(core.cluster, SAFEGUARDS_FORMAT, "tuning an auth method")
     options = fields.pairs(data, "options")
     kind, state = ENGINES.get(entry.type) or AUTH.get(entry.type), core.unsealed()
     upgrades = False
@@ -86,13 +83,11 @@ async def _tune(core: HoldfastCore, request: Request) -> Response | None:
             return entry
         merged = _merged(entry.shown_options, options)
         if (kind is not None and kind.needs_upgrade(entry.shown_options or {}, options)) or entry.next_options:
-            require_format(core.cluster, ROLES_AND_MOVES_FORMAT, "upgrading a mount")
             state.upgrades.failures.pop(entry.accessor, None)
             upgrades = True
             return replace(entry, next_options=merged)
         return replace(entry, options=merged)
 
-    await check_token_type(state, entry, data)
     await state.mounts.change(entry, change)
     return await _upgrade(state, entry.accessor) if upgrades else None
 
@@ -158,12 +153,6 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None 
         if not config.get(name):
             config.pop(name, None)
     return config
-
-
-async def check_token_type(state: UnsealedState, entry: MountEntry, data: dict[str, Any]) -> None:
-    """Raise ApiError 400 if an auth method's new settings ask for batch tokens before the upgrade is finished."""
-    if entry.table == "auth" and "token_type" in data and config_of(entry, data)["token_type"] in BATCH_TYPES:
-        await state.tokens.batch.use_format()
 
 
 def _token_type(entry: MountEntry, name: str) -> str:

@@ -4,42 +4,26 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
 from holdfast.api.raft import cluster_of, raft_route
-from holdfast.api.released_paths import first_format
+from holdfast.api.released_paths import is_new
 from holdfast.auth.types import AuthMethod
 from holdfast.core.core import HoldfastCore
+from holdfast.core.endpoints import policy_endpoints
 from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Rule
-from holdfast.core.policy.gains import Endpoint, Gain, already_grants, gains
-from holdfast.core.request import AuthRequirement, Request
+from holdfast.core.policy.gains import Gain, already_grants, gains
+from holdfast.core.request import Request
 from holdfast.core.router import Route
-from holdfast.core.upgrade_guard import IDENTITY_FORMAT
 from holdfast.logical import fields
-from holdfast.logical.path_spec import Grants, Parameter, PathSpec
+from holdfast.logical.path_spec import Grants, Parameter
 from holdfast.logical.response import Operation, Response, denied
 
 _PATHS_IN_SUMMARY = 4
-
-
-def _endpoints(routes: Sequence[Route], state: UnsealedState, before: int, after: int) -> Iterator[Endpoint]:
-    """Yield all that a policy can allow on the built-in routes and the present mounts. `new` is for an upgrade."""
-    specs: list[tuple[str, str, PathSpec[Any]]] = [
-        ("", "", route) for route in routes if route.token is AuthRequirement.REQUIRED and not route.mounted
-    ]
-    for mount in state.mounts.all():
-        rows = mount.engine.routes.rows if mount.engine else ()
-        specs += ((mount.entry.prefix, mount.entry.type, row) for row in rows if not (row.login or row.public))
-    for prefix, kind, spec in specs:
-        for operation in spec.handlers:
-            since = first_format(kind, spec.path, operation)
-            grants = spec.grants if operation is Operation.UPDATE else Grants.NEVER
-            if since <= after:
-                yield Endpoint(prefix + spec.path, operation, operation in spec.sudo, grants, since > before)
 
 
 def _described(gain: Gain) -> dict[str, Any]:
@@ -47,7 +31,6 @@ def _described(gain: Gain) -> dict[str, Any]:
     for one in sorted(gain.endpoints, key=lambda one: one.grants is Grants.NEVER):
         by_path.setdefault(one.path, []).append(one.operation.value)
     allows = [f"{', '.join(operations)} on {path}" for path, operations in by_path.items()]
-    allows = allows or ["its capabilities, because its identity template begins to apply"]
     more = [f"{len(allows) - _PATHS_IN_SUMMARY} more paths"] if len(allows) > _PATHS_IN_SUMMARY else []
     return {"path": gain.rule, "allows": allows, "summary": "; ".join(allows[:_PATHS_IN_SUMMARY] + more)}
 
@@ -61,15 +44,13 @@ async def _held_together(state: UnsealedState) -> set[frozenset[str]]:
     return found
 
 
-async def _widened_policies(
-    routes: Sequence[Route], paths: Paths, state: UnsealedState, before: int, after: int
-) -> list[dict[str, Any]]:
-    """Return the policies that gain a right when the data format rises from `before` to `after`."""
-    endpoints = list(_endpoints(routes, state, before, after))
+async def _widened_policies(routes: Sequence[Route], paths: Paths, state: UnsealedState) -> list[dict[str, Any]]:
+    """Return the policies that gain a right with the paths that the previous data format lacks."""
+    endpoints = list(policy_endpoints(routes, state.mounts, is_new))
     rules = {name: await state.policies.rules(name) for name in await state.policies.names() if name != "root"}
 
     def gained(own: Sequence[Rule]) -> list[Gain]:
-        return list(gains(own, endpoints, paths, new_templates=before < IDENTITY_FORMAT <= after))
+        return list(gains(own, endpoints, paths))
 
     def escalates(names: frozenset[str]) -> bool:
         held = {name: rules[name] for name in names if name in rules}
@@ -97,7 +78,7 @@ async def _read(routes: Sequence[Route], core: HoldfastCore, request: Request) -
         if not {"update", "root"} & set(request.permissions().capabilities(request.path)):
             raise denied(by_policy=True)  # A token for monitoring must not read the rules of policies.
         state = core.unsealed()
-        data["policies"] = await _widened_policies(routes, core.paths, state, before, after) if after > before else []
+        data["policies"] = await _widened_policies(routes, core.paths, state) if after > before else []
     return Response(data)
 
 

@@ -25,7 +25,6 @@ SETTINGS = TokenSettings(**{name: name for name in ("policies", "ttl", "max_ttl"
 class RoleMethod(AuthMethod):
     """An auth method whose records follow `config_schema` and `role_schema`."""
 
-    since = 4
     holders = ROLES
     config_schema: ClassVar[Schema]
     role_schema: ClassVar[Schema]

@@ -13,8 +13,9 @@ from typing import Any, Literal, NamedTuple
 
 import msgpack
 
-# One format number covers all wire and disk formats (docs/decisions/0014). BASE is the oldest supported one.
-BASE = 2
+# One format number covers all wire and disk formats (docs/decisions/0014).
+BASE = 2  # the oldest format of stored data
+OLDEST_PEER = 7  # the format that every server must be able to read; older data is raised to it
 FORMAT = 7  # the highest format that this version can read; a new cluster writes it
 
 

@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 from holdfast.auth.cert import crls, roles
-from holdfast.auth.cert.paths import CONFIG, CONFIG_KEY, Cert
+from holdfast.auth.cert.paths import CONFIG, CONFIG_KEY
 from holdfast.convert import differences, logins, role_methods
 from holdfast.convert.behaviour import rows
 from holdfast.convert.foreign_tokens import LEASES
@@ -55,7 +55,6 @@ def convert(move: Move, mount: MountEntry) -> None:
     }
     differences.check(move, mount.prefix, applies)
     stores.carry_below(mount.data)
-    move.formats.add(Cert.since)
 
 
 def _config(move: Move, mount: MountEntry) -> Record:

@@ -9,7 +9,6 @@ from holdfast.convert.behaviour import objects, rows
 from holdfast.convert.behaviour.model import Difference, Outcome, Store
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import MountEntry
-from holdfast.framework.backend import BATCH_TOKENS_FORMAT
 from holdfast.framework.records import Record
 
 _ROLE_FOLDERS = {"pki": "role/", "ssh": "roles/"}
@@ -34,8 +33,6 @@ def check(move: Move, path: str, applies: Mapping[Difference, object], record: R
             assert record is not None
             record[outcome.field] = record[str(outcome.value)] if outcome.copied else outcome.value
             move.report.changed_settings.append((path, outcome.field))
-    if rows.BATCH_TOKENS in outcomes and not rows.BATCH_TOKENS.earlier_behaviour(move.servers[1]):
-        move.formats.add(BATCH_TOKENS_FORMAT)
     return ""
 
 

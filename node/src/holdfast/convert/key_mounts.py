@@ -15,7 +15,6 @@ from holdfast.convert.move import Move
 from holdfast.convert.report import NAMED_BY_OPERATOR, listed
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.engines import asymmetric
-from holdfast.engines.key_engine import KeyEngine
 from holdfast.framework.records import Record
 from holdfast.framework.schema import Schema
 from holdfast.logical.response import ApiError
@@ -29,7 +28,6 @@ class Draft:
     - `obstacles`: the reasons why the mount cannot move.
     - `differences`: an API path, the rows that may apply to it, and its new record.
     - `changed`: the API path and the field of each setting that the target shows differently, to the same effect.
-    - `formats`: the data formats that holdfast needs for the mount.
     """
 
     def __init__(self, move: Move, mount: MountEntry) -> None:
@@ -40,7 +38,6 @@ class Draft:
         self.obstacles: list[str] = []
         self.differences: list[tuple[str, Mapping[Difference, object], Record]] = []
         self.changed: list[tuple[str, str]] = []
-        self.formats = {KeyEngine.since}
         self.untaken = {key.removeprefix(mount.data) for key in move.stores.old.keys(mount.data)}
 
     def take(self, *places: str) -> list[str]:
@@ -121,4 +118,3 @@ def convert(rule: Rule, move: Move, mount: MountEntry) -> None:
         else:
             stores.put_record(mount.data + name, value)
     stores.drop_below(mount.data)
-    move.formats.update(draft.formats)

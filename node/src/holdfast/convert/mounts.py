@@ -33,7 +33,7 @@ from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
 from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import UNMOUNTED_PREFIX, MountEntry, built_in
-from holdfast.core.upgrade_guard import MOVING_PREFIX
+from holdfast.core.mounts.moves import MOVING_PREFIX
 from holdfast.identity.records import RESERVED_POLICIES
 
 _ALIASES = {"generic": "kv"}

@@ -28,7 +28,6 @@ class Move:
     - `lost_groups`: for each entity that has left a group in the conversion, the name of that group.
     - `aliases`: the name of each user or role ID, by mount accessor and the name under which holdfast locks it out.
     - `affected`: the objects to which each row of the table of differences applies.
-    - `formats`: the data formats that holdfast needs for what has moved, besides those that it always needs.
     """
 
     source: Product
@@ -44,7 +43,6 @@ class Move:
     lost_groups: dict[str, str] = field(default_factory=dict)
     aliases: dict[tuple[str, str], str] = field(default_factory=dict, repr=False)
     affected: dict[Difference, set[str]] = field(default_factory=dict)
-    formats: set[int] = field(default_factory=set)
 
     @property
     def servers(self) -> tuple[Server, Server]:

@@ -11,9 +11,8 @@ from holdfast.convert.key_mounts import Draft, refuse
 from holdfast.convert.products import OPENBAO, VAULT, Product
 from holdfast.convert.report import listed
 from holdfast.engines import asymmetric
-from holdfast.engines.pki import crl, parsing, schemas
+from holdfast.engines.pki import crl, schemas
 from holdfast.engines.pki.authority import ISSUER_PREFIX, ISSUERS_KEY, KEY_PREFIX, KEYS_KEY, USAGES, Authority, Issuer
-from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.records import SECOND, Record
 
 _BUNDLE = "config/ca_bundle"
@@ -67,8 +66,6 @@ def rule(draft: Draft) -> None:
         with draft.checking("config/" + name.removeprefix("config/")):
             if record := draft.read(name):
                 draft.records[name] = draft.enforced(record, schema)
-            if record.get("ocsp_servers"):
-                draft.formats.add(CERTIFICATES_FORMAT)
     with draft.checking(schemas.TIDY_KEY):
         draft.records[schemas.TIDY_KEY] = _tidy(draft)
     with draft.checking("config/acme"):
@@ -113,8 +110,6 @@ def _authority(draft: Draft) -> Authority:
 def _issuer(draft: Draft, authority: Authority, issuer: Issuer) -> None:
     record = issuer.record
     can_sign_crls = issuer.can_sign_crls
-    if parsing.is_loose(issuer.certificate):
-        draft.formats.add(CERTIFICATES_FORMAT)
     if record["key_id"] and authority.keys[record["key_id"]].private.public_key() != issuer.certificate.public_key():
         refuse("its key does not match its certificate")
     if issuer.behavior == "always_enforce_err" and draft.move.target is OPENBAO:
@@ -122,8 +117,6 @@ def _issuer(draft: Draft, authority: Authority, issuer: Issuer) -> None:
     if record.get("revocation_signature_algorithm", 0) not in crl.ALGORITHMS:
         refuse("its revocation_signature_algorithm is not supported")
     draft.enforced(issuer.urls, schemas.ISSUER_URLS)
-    if issuer.urls.get("ocsp_servers"):
-        draft.formats.add(CERTIFICATES_FORMAT)
     if not record.get("version") and record["usage"] & USAGES["crl-signing"]:  # Vault 1.11 had one usage for both.
         record["usage"] |= USAGES["ocsp-signing"]
         if not can_sign_crls:
@@ -140,8 +133,6 @@ def _role(draft: Draft, path: str, stored: Record) -> Record:
         refuse(f"it does not enforce {listed(lacking)}")
     if target is VAULT and role["not_before_bound"] != "permit":  # In Vault, no request can set not_before.
         draft.changed.append((path, "not_before_bound"))
-    if role["generate_lease"]:
-        draft.formats.add(CERTIFICATES_FORMAT)
     applies = {rows.NOT_BEFORE: "not_before_bound" not in stored, rows.CERTIFICATE_LEASES: role["generate_lease"]}
     draft.differences.append((path, applies, role))
     return role

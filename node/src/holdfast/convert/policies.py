@@ -20,8 +20,7 @@ from holdfast.core.paths import Paths
 from holdfast.core.policy import hcl
 from holdfast.core.policy.acl import Acl, Permission, Rule
 from holdfast.core.policy.parser import all_rules
-from holdfast.core.policy.store import ALLOWS_SLASHES, DEFAULT_POLICY, PREFIX
-from holdfast.core.upgrade_guard import TEMPLATE_SLASHES_FORMAT
+from holdfast.core.policy.store import DEFAULT_POLICY, PREFIX
 from holdfast.hcl import syntax
 
 _API = "sys/policies/acl/"
@@ -71,8 +70,6 @@ def convert(move: Move) -> None:
         else:
             stores.put_record(key, new)
         move.report.moves["policies"] += 1
-    if any(ALLOWS_SLASHES in new for _, new in stored.values()):
-        move.formats.add(TEMPLATE_SLASHES_FORMAT)
     _report_differences(move, paths)
     _check_written_rules(move, texts)
     templates.report(move, stored)

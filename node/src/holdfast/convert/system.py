@@ -33,9 +33,9 @@ from holdfast.convert.report import listed
 from holdfast.core.audit.table import HEADERS_KEY
 from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY
 from holdfast.core.lifecycle.leader_record import LEADER_KEY
+from holdfast.core.lifecycle.old_data import MARKER_KEYS
 from holdfast.core.lifecycle.unsealed import CLUSTER_INFO_KEY
 from holdfast.core.seal.rekey_response import RESPONSE_KEY
-from holdfast.core.upgrade_guard import FORMAT_MARKERS, IDENTITY_FORMAT, SAFEGUARDS_FORMAT
 from holdfast.seals.registry import SHAMIR
 from holdfast.seals.types import RECOVERY_CONFIG_KEY, RECOVERY_KEY_KEY, SEAL_CONFIG_KEY, SEAL_KEY_KEY, UNSEAL_KEYS_KEY
 
@@ -74,7 +74,7 @@ RULES = (
     Rule((ROOT_KEY_KEY, VAULT.root_key, UPGRADES, RESPONSE_KEY, "core/canary-keyring", "core/seal-gen-info"), NEVER),
     Rule((RAFT_TLS_KEY, LEADER_KEY, "core/leader/", "core/lock", "core/initialize-lock", "raftchunking/"), NEVER),
     Rule(("autopilot/", "core/raft/autopilot/state", "core/cluster/local/name", "core/cluster/feature-flags"), NEVER),
-    Rule((*FORMAT_MARKERS.values(), VERSIONS, "core/moved/", "core/status/self-init"), NEVER),
+    Rule((*MARKER_KEYS, VERSIONS, "core/moved/", "core/status/self-init"), NEVER),
     Rule(("sys/metrics/", "sys/counters/", "sys/billing/", "pki-certificate-counts/", "sys/activation-flags"), NEVER),
     Rule(("core/wrapping/jwtkey", "core/sscGenCounter/", "core/group-policy-application-mode"), TO_VAULT),
     Rule(("sys/quotas/config", "sys/quotas/default_rate_limit_exempt_paths_toggle"), TO_VAULT),
@@ -127,10 +127,7 @@ def convert(move: Move) -> None:
         _apply_rule(move, rule, to_vault=to_vault)
     root_key = upgrade_entries(stores.keyring, stores.keyring)[ROOT_KEY_KEY]
     stores.put(move.target.root_key, stores.keyring.decrypt(ROOT_KEY_KEY, root_key))
-    if move.inward:
-        for number in (SAFEGUARDS_FORMAT, IDENTITY_FORMAT, *move.formats):
-            stores.put(FORMAT_MARKERS[number], b"%d" % number)
-    else:
+    if not move.inward:
         stores.put_record(RAFT_TLS_KEY, _raft_keyring())
     if move.target is OPENBAO:  # A restore recognises OpenBao's snapshots by their version history.
         installed = {"Version": _FIRST_OPENBAO, "TimestampInstalled": time_text(time.time_ns())}

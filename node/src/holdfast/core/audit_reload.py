@@ -11,9 +11,7 @@ import logging
 from collections.abc import Sequence
 
 from holdfast.audit.types import AuditSettings, DeviceConfig
-from holdfast.core.audit.table import check_format
 from holdfast.core.core import HoldfastCore
-from holdfast.logical.response import ApiError
 
 _LOGGER = logging.getLogger("holdfast.audit")
 _OPEN_TIMEOUT_S = 2.0  # Seconds to wait for a device to open. A slower device may still succeed, so it is not rejected.
@@ -51,11 +49,7 @@ class AuditReloader:
 
 async def _apply_settings(core: HoldfastCore, settings: AuditSettings) -> None:
     new = [device for device in settings.declared if device not in core.audit.settings.declared]
-    try:
-        check_format(core.cluster, settings)
-        faults = await _unusable(settings, new)
-    except ApiError as error:
-        faults = [str(error)]
+    faults = await _unusable(settings, new)
     if faults:
         _LOGGER.error("audit blocks not reloaded", extra={"fields": {"error": faults[0]}})
         return

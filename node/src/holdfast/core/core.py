@@ -22,7 +22,6 @@ from holdfast.cluster.failure import NOT_PENDING
 from holdfast.cluster.joiner import Joiner
 from holdfast.cluster.params import JoinParams, parse
 from holdfast.core.audit.devices import Devices
-from holdfast.core.audit.table import check_format
 from holdfast.core.errors import removed, sealed, translate
 from holdfast.core.lifecycle import ha_storage, initialize
 from holdfast.core.lifecycle.loader import Loader
@@ -30,6 +29,7 @@ from holdfast.core.lifecycle.serving import LOAD_TIMEOUT_S, ServingState
 from holdfast.core.lifecycle.unsealed import UnsealedState
 from holdfast.core.metrics import Metrics
 from holdfast.core.paths import Paths
+from holdfast.core.request import BaseRoute
 from holdfast.core.seal.config_cache import SealConfigCache
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.health import SealHealth
@@ -58,6 +58,7 @@ class HoldfastCore(ServingState):
         api_addr: str,
         logger: logging.Logger,
         paths: Paths,
+        routes: Sequence[BaseRoute[Any]],
         seals: ConfiguredSeals | None = None,
         limits: TtlLimits | None = None,
         lockouts: LockoutConfig | None = None,
@@ -69,6 +70,7 @@ class HoldfastCore(ServingState):
         self._lockouts = lockouts
         self.seals = seals or ConfiguredSeals()
         self.paths = paths
+        self._routes = routes
         self._unsealing: asyncio.Task[None] | None = None
         cluster = self.cluster
         self.ha_only = storage.shared and cluster is not None
@@ -274,7 +276,7 @@ class HoldfastCore(ServingState):
             raise ApiError(
                 503, "the cluster's seal configuration has not been replicated to this server yet; try again"
             )
-        self.unsealer.check_migration(self.cluster, migrate)
+        self.unsealer.check_migration(migrate)
         used = await self.unsealer.add(share, config)
         if used is None:
             return
@@ -292,7 +294,6 @@ class HoldfastCore(ServingState):
         Raises ApiError or SealUnavailable, and the server then stays sealed.
         """
         self._trouble = ""
-        check_format(self.cluster, self.audit.settings)
         keyring = await open_keyring(self.storage, used)
         state = UnsealedState(
             self.storage,
@@ -304,6 +305,7 @@ class HoldfastCore(ServingState):
             self.audit,
             logger=self._logger,
             api_addr=self.api_addr if self.ha_only else "",
+            routes=self._routes,
             limits=self._limits,
             lockouts=self._lockouts,
             ha=self.ha,

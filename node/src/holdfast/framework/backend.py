@@ -3,21 +3,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
-from typing import ClassVar, Final
+from collections.abc import Mapping
+from typing import ClassVar
 
 from holdfast.framework.routes import MountRequest, Routes
 from holdfast.framework.view import View
 from holdfast.logical.response import ApiError, Response, unsupported_operation, unsupported_path
 from holdfast.logical.ttl import TtlLimits
-
-# The first data format with certificate logins, OCSP, and CAs that are not in strict DER.
-CERTIFICATES_FORMAT: Final = 6
-BATCH_TOKENS_FORMAT: Final = 7  # The first data format with batch tokens, and the settings that ask for them.
-
-
-async def _allow_any_format(_number: int, _what: str) -> None:
-    """Do nothing, for a backend that is not mounted in a cluster."""
 
 
 class BackendType:
@@ -25,19 +17,15 @@ class BackendType:
 
     - `kind`: the type name that is stored in the mount table.
     - `mountable`: whether clients may mount it.
-    - `since`: the data format that the cluster must have reached before it can be mounted.
     - `commits`: whether each write commits or runs a read barrier. Otherwise the core runs the barrier first.
     - `needs_sender`: whether the handlers of writes get the caller's identity.
     - `leader_paths`: the paths that a standby leaves to the leader, even for a read.
     - `limits`: the mount's lease TTLs, which the core keeps up to date.
-    - `use_format(number, what)`: call it before storing something that needs a later format than `since`. It raises
-      ApiError 400 until the upgrade is finished, and otherwise marks the data as having that format.
     """
 
     kind: ClassVar[str]
     routes: ClassVar[Routes]
     mountable: ClassVar[bool] = True
-    since: ClassVar[int] = 2
     commits: ClassVar[bool] = True
     needs_sender: ClassVar[bool] = False
     leader_paths: ClassVar[frozenset[str]] = frozenset()
@@ -45,7 +33,6 @@ class BackendType:
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:
         self._view = view
         self.limits = limits or TtlLimits()
-        self.use_format: Callable[[int, str], Awaitable[object]] = _allow_any_format
 
     @classmethod
     def parse(cls, name: str, options: Mapping[str, str]) -> dict[str, str]:

@@ -3,10 +3,10 @@
 
 The head of a forwarded request is the msgpack array `[method, target, [[name, value]…], remote address]`. The head of
 its response is `[status, [[name, value]…]]`. The bodies follow unchanged. The head `["gone", request id]` tells the
-leader that the client of a write has closed its connection. Earlier versions refuse it as malformed.
+leader that the client of a write has closed its connection.
 
 A standby passes on only certain headers of its client, and adds its own. One has the certificates of the client's TLS
-handshake. It is read only here, from the cluster connection, and earlier versions neither send nor read it.
+handshake. It is read only here, from the cluster connection.
 """
 
 from __future__ import annotations
@@ -225,9 +225,8 @@ def limits(context: Context, request: Request) -> tuple[int, JsonLimits]:
     That listener may be on a standby.
     """
     if request.forwarded:
-        with contextlib.suppress(ValueError):  # Earlier versions do not send their limits.
-            size, memory, strings = map(int, request.headers.get(_LIMITS, b"").split())
-            return size, JsonLimits(memory, strings)
+        size, memory, strings = map(int, request.headers[_LIMITS].split())
+        return size, JsonLimits(memory, strings)
     return context.max_request_size, context.json_limits
 
 

@@ -76,19 +76,15 @@ def _kind(request: MountRequest) -> type[Principal]:
 
 
 class IdentityPaths(BackendType):
-    """The backend of the built-in `identity/` mount.
-
-    `check_format` raises ApiError 400 if nothing may be stored yet, because an upgrade is not finished.
-    """
+    """The backend of the built-in `identity/` mount."""
 
     kind = "identity"
     mountable = False
 
-    def __init__(self, store: IdentityStore, auth_mount: AuthMount, check_format: Callable[[], None]) -> None:
+    def __init__(self, store: IdentityStore, auth_mount: AuthMount) -> None:
         super().__init__(store.view)
         self._store = store
         self._auth_mount = auth_mount
-        self._check_format = check_format
         self._formatter = Formatter(store, auth_mount)
 
     async def handle(self, request: MountRequest) -> Response | None:
@@ -124,7 +120,6 @@ class IdentityPaths(BackendType):
             await self._store.delete(type(principal), principal.id)
 
     async def _write(self, request: MountRequest) -> Response | None:
-        self._check_format()
         kind = _kind(request)
         store = self._store
         data = request.data
@@ -190,7 +185,6 @@ class IdentityPaths(BackendType):
         return None
 
     async def _write_alias(self, request: MountRequest) -> Response | None:
-        self._check_format()
         accessor = fields.string(request.data, "mount_accessor")
         if accessor and self._auth_mount(accessor) is None:
             raise ApiError(400, f'invalid mount accessor "{accessor}"; sys/auth lists the accessors')

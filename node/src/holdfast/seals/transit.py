@@ -60,7 +60,7 @@ _CLIENT_VARIABLES = {
     "CLIENT_KEY": "tls_client_key",
     "TLS_SERVER_NAME": "tls_server_name",
 }
-# OpenBao's alternative names for these variables. Earlier versions ignored them, so they never override a setting.
+# OpenBao's alternative names for these variables. They never override a setting.
 _WRAPPER_VARIABLES = {
     name.replace("_SEAL_", "_WRAPPER_"): key for name, key in VARIABLES.items() if name.startswith("TRANSIT_SEAL_")
 }

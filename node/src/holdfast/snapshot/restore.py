@@ -34,11 +34,6 @@ FOREIGN = (
     "the snapshot contains a state of OpenBao's or Vault's layout, which this server cannot serve; nothing was "
     "changed. Convert it with 'holdfast operator raft snapshot convert IN OUT -to=holdfast', and restore the result"
 )
-TOO_EARLY = (
-    "the snapshot has data that an earlier version would not enforce, such as auth methods, audit devices or token "
-    "roles; nothing was changed. When every server runs the new version, run 'holdfast operator raft finish-upgrade', "
-    "and restore it then"
-)
 _GONE = "the upload was interrupted by the client or by the server that forwarded it; send the snapshot again"
 MISMATCH = (
     "could not verify hash file, possibly the snapshot is using a different set of unseal keys; "
@@ -102,14 +97,13 @@ class Restorer:
             for entry in self._spool.glob("restore-*.bin"):
                 entry.unlink(missing_ok=True)
 
-    async def restore(self, chunks: AsyncIterator[bytes], force: bool, later: tuple[str, ...] = ()) -> int:
+    async def restore(self, chunks: AsyncIterator[bytes], force: bool) -> int:
         """Restore the snapshot archive that `chunks` yields.
 
         Return the Raft log index once this server has the new state.
 
         Without `force`, the archive must be sealed with this cluster's seal key (reference/api.md: Snapshots and
-        restores). `later` holds the prefixes of storage keys that are not allowed until an upgrade is finished. If this
-        raises SnapshotError or NoSpace, nothing has changed.
+        restores). If this raises SnapshotError or NoSpace, nothing has changed.
         """
         if self._running:
             raise SnapshotError("a restore is running already; see sys/storage/raft/snapshot-status for its progress")
@@ -117,7 +111,7 @@ class Restorer:
         self.status = Status("receiving", started=time.time())
         path = self._spool / f"restore-{uuid.uuid4()}.bin"
         try:
-            verified = await self._receive(chunks, path, later)
+            verified = await self._receive(chunks, path)
             self.status.stage = "verifying"
             if not force:
                 await self._check_seal(verified)
@@ -146,12 +140,12 @@ class Restorer:
             self._logger.warning("%s", warning)
         return index
 
-    async def _receive(self, chunks: AsyncIterator[bytes], path: Path, later: tuple[str, ...]) -> Verified:
+    async def _receive(self, chunks: AsyncIterator[bytes], path: Path) -> Verified:
         """Verify the uploaded archive while writing its state.bin to `path`.
 
         A worker thread processes one batch while the next one arrives.
         """
-        sink = await asyncio.to_thread(_Sink, path, self._required, later, self.snapshots)
+        sink = await asyncio.to_thread(_Sink, path, self._required, self.snapshots)
         loop = asyncio.get_running_loop()
         feeding = loop.run_in_executor(None, sink.feed, ())
         try:
@@ -200,8 +194,7 @@ class Restorer:
 class _Sink:
     """The worker thread's part of a restore, which reads the archive, checks its records and writes the spool file."""
 
-    def __init__(self, path: Path, required: frozenset[str], later: tuple[str, ...], snapshots: Snapshots) -> None:
-        self._later, self._too_early = later, False  # reported last, because OpenBao's state has such keys too
+    def __init__(self, path: Path, required: frozenset[str], snapshots: Snapshots) -> None:
         self._snapshots = snapshots
         self._size = self._entries = 0  # of the state
         self._missing = set(required)
@@ -248,7 +241,6 @@ class _Sink:
             self._entries += 1
             if key.startswith(_FOREIGN) or key in _FOREIGN_TABLES:
                 raise SnapshotError(FOREIGN)
-            self._too_early = self._too_early or key.startswith(self._later)
 
     def _check_memory(self) -> None:
         if not self._snapshots.fits(self._size, self._entries):
@@ -256,8 +248,6 @@ class _Sink:
 
     def finish(self) -> Verified:
         verified = self._reader.finish()
-        if self._too_early:
-            raise SnapshotError(TOO_EARLY)
         self._check_memory()
         try:
             self._decoder.finish()

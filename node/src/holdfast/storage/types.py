@@ -422,10 +422,10 @@ class RaftMembership(Protocol):
     def format(self) -> int:
         """Return the data format that the cluster writes, or 0 without a cluster (docs/decisions/0014)."""
 
-    async def finish_upgrade(self) -> None:
-        """Switch the cluster to the highest data format that every server can read. Leader only.
+    async def finish_upgrade(self, limit: int | None = None) -> None:
+        """Switch the cluster to the highest data format that every server can read, or at most to `limit`.
 
-        Versions that cannot read that format can no longer be members.
+        Leader only. Versions that cannot read that format can no longer be members.
         """
 
     async def add_server(

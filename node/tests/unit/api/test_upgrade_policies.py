@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of the report on the policies that gain rights when an upgrade is finished."""
+"""Tests of the report on the policies that gain rights when an upgrade is finished.
+
+They invent a next format, which adds identity, token roles and moves of mounts.
+"""
 
 from __future__ import annotations
 
@@ -15,13 +18,20 @@ ALL_SECRETS = {"*": WRITE, "sys/*": DENY, "auth/*": DENY}
 NOTHING, HARMLESS, ESCALATES = None, False, True
 
 
+@pytest.fixture(autouse=True)
+def next_format(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    added = {"identity": ("",), "token": ("create/", "roles"), "": ("sys/remount",)}
+    kept = {row for row in released_paths._RELEASED if not row[1].startswith(added.get(row[0], ()))}
+    monkeypatch.setattr(released_paths, "_RELEASED", kept)
+    leader.cluster.reads += 1
+
+
 async def write(node: Any, name: str, rules: dict[str, str]) -> None:
     text = "\n".join(f'path "{path}" {{ capabilities = {allowed} }}' for path, allowed in rules.items())
     await node.done("PUT", f"sys/policies/acl/{name}", {"policy": text})
 
 
-async def report(node: Any, before: int = 3) -> dict[str, Any]:
-    node.cluster.format = before
+async def report(node: Any) -> dict[str, Any]:
     return {one["name"]: one for one in (await node.done("GET", UPGRADE, {"policies": "true"}))["data"]["policies"]}
 
 
@@ -48,10 +58,10 @@ CASES: list[tuple[dict[str, str], bool | None]] = [
     ({"sys/remount": '["update", "sudo"]', "auth/team/*": WRITE}, ESCALATES),  # It can move userpass there.
     (ALL_SECRETS | dict.fromkeys(("identity/+", "identity/+/+", "identity/+/+/+"), DENY), ESCALATES),
     ({"secret/*": WRITE, "auth/userpass/*": WRITE, "identity": WRITE}, NOTHING),
-    ({"secret/{{identity.entity.name}}/*": WRITE}, HARMLESS),
-    ({"secret/{{identity.entity.name}}/*": DENY}, NOTHING),
+    ({"secret/{{identity.entity.name}}/*": WRITE}, NOTHING),
+    ({"identity/entity/id/{{identity.entity.id}}": DENY}, NOTHING),
     ({"identity/entity/id/{{identity.entity.id}}": WRITE}, ESCALATES),
-    ({"auth/userpass/users/{{identity.entity.name}}": WRITE}, ESCALATES),
+    ({"auth/userpass/users/{{identity.entity.name}}": WRITE}, NOTHING),
     ({"identity/*": WRITE + '\n expiration = "2001-01-01T00:00:00Z"'}, NOTHING),
 ]
 
@@ -65,7 +75,8 @@ async def test_each_policy_is_judged_by_what_it_could_do_before(leader: Any) -> 
     assert judged == CASES
     (rule,) = found["p3"]["rules"]
     assert (rule["path"], rule["allows"][0]) == ("auth/token/*", "update, read on auth/token/roles/:role_name")
-    assert await report(leader, 5) == {}
+    await leader.done("POST", UPGRADE)
+    assert await report(leader) == {}
 
 
 @pytest.mark.parametrize("holder", ["auth/token/create", "auth/userpass/users/ann"])
@@ -79,10 +90,10 @@ async def test_a_policy_is_judged_with_those_that_restrict_its_holders(leader: A
 
 
 async def test_a_path_that_no_release_had_is_new(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    await write(leader, "all", ALL_SECRETS)
-    assert await report(leader, 4) == {}
-    monkeypatch.delitem(released_paths._FORMATS, ("identity", "group", "u"))
-    assert (await report(leader, 4))["all"]["rules"][0]["allows"] == ["update on identity/group"]
+    await write(leader, "seal", {"sys/seal": '["update", "sudo"]'})
+    assert "seal" not in await report(leader)
+    monkeypatch.setattr(released_paths, "_RELEASED", released_paths._RELEASED - {("", "sys/seal", "u")})
+    assert (await report(leader))["seal"]["rules"][0]["allows"] == ["update on sys/seal"]
 
 
 async def test_only_a_token_that_may_finish_the_upgrade_sees_rules(leader: Any) -> None:
@@ -91,20 +102,3 @@ async def test_only_a_token_that_may_finish_the_upgrade_sees_rules(leader: Any) 
         assert (await leader.call("GET", UPGRADE, token=token))[0] == 200
         assert (await leader.call("GET", UPGRADE, {"policies": "true"}, token))[0] == status
     assert (await leader.call("GET", UPGRADE, {"policies": "maybe"}))[0] == 400
-
-
-async def test_the_engines_of_format_5_gain_only_their_later_paths(leader: Any) -> None:
-    for kind in ("pki", "ssh", "transit"):
-        await leader.done("POST", f"sys/mounts/{kind}", {"type": kind})
-    await write(leader, "client", dict.fromkeys(("pki/issue/web", "ssh/sign/ops", "transit/encrypt/app"), WRITE))
-    await write(leader, "all", {"*": '["read", "update", "patch", "delete", "list", "sudo"]'})
-    found = await report(leader, 5)
-    assert list(found) == ["all"]
-    assert {text.split(" on ")[1] for text in found["all"]["rules"][0]["allows"]} == {
-        "pki/certs/detailed",
-        "pki/issuer/:issuer_ref/sign-self-issued",
-        "pki/root/sign-self-issued",
-    }
-    leader.cluster.format = 6
-    await leader.done("POST", "sys/auth/cert", {"type": "cert"})
-    assert await report(leader, 6) == {}

@@ -169,12 +169,10 @@ async def test_a_request_from_outside_the_bound_cidrs_consumes_no_use(node: Any)
     assert (await node.call("GET", "auth/token/lookup-self", None, token, address="10.0.0.1"))[0] == 403
 
 
-def test_only_cidr_bound_tokens_use_the_newer_storage_format() -> None:
+def test_bound_cidrs_are_stored_only_if_they_are_set() -> None:
     entry = TokenEntry("a", "", [], "auth/approle/login", "approle", 0.0)
-    assert entry.to_bytes().startswith(b'{"format":2,')
     assert b"bound_cidrs" not in entry.to_bytes()
     entry.bound_cidrs = ["10.0.0.1"]
-    assert entry.to_bytes().startswith(b'{"format":3,')
     assert TokenEntry.from_bytes(entry.to_bytes()) == entry
 
 

@@ -168,17 +168,6 @@ async def test_an_outdated_crl_is_downloaded_again_and_survives_a_failure(
     assert "out of date" in caplog.text
 
 
-async def test_it_waits_for_the_end_of_an_upgrade(leader: Any) -> None:
-    leader.cluster.format = 5
-    status, response = await leader.call("POST", "sys/auth/cert", {"type": "cert"})
-    assert status == 400
-    assert "finish-upgrade" in response["errors"][0]
-    assert not await leader.stored("core/format-6")
-    leader.cluster.format = 6
-    await leader.done("POST", "sys/auth/cert", {"type": "cert"})
-    assert await leader.stored("core/format-6")
-
-
 @pytest.mark.parametrize("case", unusual_der.SUBJECTS)
 async def test_the_certificates_and_crls_of_a_ca_in_loose_der(node: Any, case: str) -> None:
     ca = unusual_der.CAS[case]

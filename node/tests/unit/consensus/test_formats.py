@@ -49,10 +49,18 @@ def test_hellos() -> None:
     hello = Hello("n1", "cl", "a:1", "https://a:2", "9.9", LATER, seals=("static/a/1", "shamir"), term=7)
     packed = msgpack.unpackb(hello.pack())
     assert Hello.unpack(msgpack.packb([*packed, "more"])) == hello
-    assert Hello.unpack(msgpack.packb(packed[:9])).seals == (), "an earlier version does not say it"
-    assert Hello.unpack(msgpack.packb(packed[:10])).term == 0, "nor this"
-    with pytest.raises(codec.WireError, match="before the first release"):
-        Hello.unpack(msgpack.packb([1, *packed[1:]]))
+    assert Hello.unpack(msgpack.packb(packed[:9])).seals == ()
+    assert Hello.unpack(msgpack.packb(packed[:10])).term == 0
+    assert packed[8] == 1, "a standby of 0.9.0 reads this"
+    assert Hello.unpack(msgpack.packb([7, *packed[1:]])).format == 7
+    with pytest.raises(codec.WireError, match="reads data formats up to 6, and this version needs 7"):
+        Hello.unpack(msgpack.packb([6, *packed[1:]]))
+
+
+@pytest.mark.parametrize(("reads", "limit", "expected"), [(8, None, 8), (8, 7, 7), (6, 7, 6)])
+def test_the_format_rises_to_what_all_members_read(reads: int, limit: int | None, expected: int) -> None:
+    members = t.Member("n1", "a:1", t.Role.VOTER, 8), t.Member("n2", "b:1", t.Role.VOTER, reads)
+    assert membership.finished(t.Configuration("cl", members), limit).format == expected
 
 
 def test_a_configuration_keeps_what_a_later_version_has_stored() -> None:

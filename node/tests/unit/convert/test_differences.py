@@ -20,7 +20,6 @@ from holdfast.convert.behaviour import rows
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.convert.report import Report
 from holdfast.core.policy.store import Policy
-from holdfast.core.upgrade_guard import FORMAT_MARKERS
 from holdfast.engines.kv2_model import Config
 from holdfast.framework.records import SECOND
 from holdfast.protobuf import number
@@ -341,33 +340,12 @@ async def test_the_report_names_every_object_and_consent_moves_them_unchanged() 
     assert all(new.get(key)["token_bound_cidrs"] == NETWORKS for key in keys)
 
 
-@pytest.mark.parametrize(("token_type", "needs_format"), [(1, False), (2, True)])
-async def test_a_batch_role_moves_as_format_7(token_type: int, *, needs_format: bool) -> None:
+@pytest.mark.parametrize("token_type", [1, 2])
+async def test_a_role_keeps_its_token_type(token_type: int) -> None:
     old = await Snapshot.of(OPENBAO)
     token_role(token_type=token_type)(old)
     new = await old.converted(HOLDFAST)
     assert new.get(records.ROLE_PREFIX + "r")["token_type"] == token_type
-    assert (FORMAT_MARKERS[7] in new.values) == needs_format
-
-
-@pytest.mark.parametrize(("version", "is_earlier"), [("0.5.0", True), ("0.6.0", False), ("0.10.0", False), ("", False)])
-async def test_a_batch_role_needs_consent_for_an_earlier_holdfast(version: str, *, is_earlier: bool) -> None:
-    old = await Snapshot.of(OPENBAO)
-    token_role(token_type=2)(old)
-    report, _ = await old.convert(HOLDFAST, version=version)
-    assert ("it issues service tokens" in report.left_behind.get("batch-tokens", "")) == is_earlier
-    report, archive = await old.convert(HOLDFAST, ["batch-tokens"], version=version)
-    assert ("the setting applies, but batch tokens from OpenBao" in " ".join(report.notes)) != is_earlier
-    # With the marker, an unfinished upgrade of that cluster would refuse the cluster's own snapshots.
-    assert (FORMAT_MARKERS[7] in (await Snapshot.read(HOLDFAST, archive)).values) != is_earlier
-
-
-@pytest.mark.parametrize(("version", "is_earlier"), [("0.5.0", True), ("0.6.0", False)])
-async def test_the_report_says_that_an_earlier_holdfast_follows_no_redirect(version: str, *, is_earlier: bool) -> None:
-    old = await Snapshot.of(OPENBAO)
-    login_crl("https://ca.example/ca.crl")(old)
-    report, _ = await old.convert(HOLDFAST, version=version)
-    assert ("without a proxy or any redirect" in report.left_behind["crl-download"]) == is_earlier
 
 
 async def test_a_role_that_does_not_move_needs_no_consent() -> None:
@@ -381,7 +359,6 @@ async def test_a_policy_keeps_its_setting_for_slashes_between_openbao_and_holdfa
     source.put(key, {"Raw": text, "AllowSlashesInIdentityTemplates": True})
     own = await source.converted(HOLDFAST)
     assert Policy.from_bytes("project", own.plain(key)).allows_slashes
-    assert FORMAT_MARKERS[5] in own.values
     assert (await own.converted(OPENBAO)).get(key)["AllowSlashesInIdentityTemplates"]
     own.put(key, source.get(key))  # As version 0.3.0 converted it, without applying the setting.
     assert not Policy.from_bytes("project", own.plain(key)).allows_slashes

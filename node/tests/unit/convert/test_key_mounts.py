@@ -9,7 +9,6 @@ import pytest
 from cryptography import x509
 
 from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
-from holdfast.core.upgrade_guard import FORMAT_MARKERS
 from holdfast.engines.pki import crl
 from holdfast.framework.records import Record
 from tests import unusual_der
@@ -63,12 +62,12 @@ async def test_what_the_target_cannot_serve_keeps_the_mount_behind(fill: Mount, 
 
 
 @pytest.mark.parametrize("fill", [pki(), ssh(), transit()])
-async def test_a_mount_moves_with_the_format_marker_unless_it_is_named(fill: Mount) -> None:
+async def test_a_mount_moves_unless_it_is_named(fill: Mount) -> None:
     old = await Snapshot.of(OPENBAO)
     data = fill(old)
     for named in ([], ["m"]):
         keys = (await old.converted(HOLDFAST, named)).values
-        assert any(key.startswith(data) for key in keys) == (FORMAT_MARKERS[5] in keys) == (not named)
+        assert any(key.startswith(data) for key in keys) == (not named)
 
 
 async def test_an_old_mount_keeps_its_revocations_and_its_crl_number_rises() -> None:
@@ -108,18 +107,16 @@ async def test_an_ssh_ca_that_openbao_has_replaced_or_deleted_does_not_return() 
 @pytest.mark.parametrize(
     "records", [{}, {"urls": OCSP}, {"config/issuer/i": {"aia_uris": OCSP}}, {"role/r": {"generate_lease": True}}]
 )
-async def test_ocsp_addresses_and_generate_lease_move_as_format_6(records: dict[str, Record]) -> None:
+async def test_ocsp_addresses_and_generate_lease_move(records: dict[str, Record]) -> None:
     old = await Snapshot.of(OPENBAO)
     data = pki(records)(old)
     new = await old.converted(HOLDFAST, ["certificate-leases"] if "role/r" in records else [])
-    assert (FORMAT_MARKERS[6] in new.values) == bool(records)
     for name, record in records.items():
         assert record.items() <= new.get(data + name).items()
 
 
-async def test_a_ca_in_loose_der_needs_format_6_only_if_its_mount_moves() -> None:
+async def test_a_ca_in_loose_der_moves() -> None:
     old = await Snapshot.of(OPENBAO)
     loose = {"certificate": unusual_der.CAS["critical FALSE"]}
-    pki({"config/issuer/i": loose, "config/key/k": {"private_key": unusual_der.KEY_PEM}})(old)
-    for named in ([], ["m"]):
-        assert (FORMAT_MARKERS[6] in (await old.converted(HOLDFAST, named)).values) == (not named)
+    data = pki({"config/issuer/i": loose, "config/key/k": {"private_key": unusual_der.KEY_PEM}})(old)
+    assert (await old.converted(HOLDFAST)).get(data + "config/issuer/i")["certificate"] == loose["certificate"]

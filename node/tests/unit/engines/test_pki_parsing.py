@@ -106,13 +106,9 @@ async def test_the_name_of_a_person(pki: Mounted, name: str) -> None:
 
 
 @pytest.mark.parametrize("case", der.CAS)
-async def test_an_unusual_ca_keeps_its_bytes_and_needs_format_6(empty: Mounted, case: str) -> None:
+async def test_an_unusual_ca_keeps_its_bytes(empty: Mounted, case: str) -> None:
     ca = der.CAS[case]
-    empty.node.cluster.format = 5
-    assert "finish-upgrade" in await empty.refusal("config/ca", pem_bundle=der.KEY_PEM + ca)
-    empty.node.cluster.format = 6
     await empty.write("config/ca", pem_bundle=der.KEY_PEM + ca)
-    assert await empty.node.stored("core/format-6")
     assert (await empty.write("config/ca", pem_bundle=ca))["existing_issuers"]
 
     leaf = await empty.write("issue/web", common_name="a.example.com", remove_roots_from_chain=True)
@@ -131,12 +127,6 @@ async def test_openssl_accepts_what_an_unusual_ca_signs(empty: Mounted, case: st
     (tmp_path / "ca.pem").write_text(f"{der.CAS[case]}\n{(await empty.read('cert/crl'))['certificate']}\n")
     command = ["openssl", "verify", "-crl_check", "-CAfile", tmp_path / "ca.pem"]
     subprocess.run(command, input=leaf["certificate"].encode(), check=True)
-
-
-async def test_a_strict_ca_needs_no_new_format(empty: Mounted) -> None:
-    empty.node.cluster.format = 5
-    await empty.write("config/ca", pem_bundle=der.ca())
-    assert not await empty.node.stored("core/format-6")
 
 
 @pytest.mark.parametrize(

@@ -100,7 +100,7 @@ async def test_limits_come_from_the_listener(serve: Any) -> None:
 
 
 async def test_limits_apply_to_forwarded_requests(running: Any) -> None:
-    call = msgpack.packb(["PUT", "/v1/secret/a", [], ""])
+    call = msgpack.packb(["PUT", "/v1/secret/a", [[b"x-holdfast-limits", b"1000000 1000000 1000"]], ""])
     head, body = await running.app.forwarded(call, BufferedBody(strings(1001)))
     answer = b"".join([piece async for piece in body])
     assert (msgpack.unpackb(head)[0], json.loads(answer)) == (400, {"errors": [STRINGS]})

@@ -41,9 +41,12 @@ class FakeCluster:
         return answer
 
 
+LIMITS = (b"x-holdfast-limits", b"1000 1000000 1000")
+
+
 def packed(method: str, target: str, headers: dict[bytes, bytes] | None = None) -> bytes:
-    """Return the encoded head of a forwarded request."""
-    data: bytes = msgpack.packb([method, target, list((headers or {}).items()), "127.0.0.1"])
+    """Return the encoded head of a request that a standby with a limit of 1,000 bytes has forwarded."""
+    data: bytes = msgpack.packb([method, target, [*(headers or {}).items(), LIMITS], "127.0.0.1"])
     return data
 
 
@@ -260,12 +263,12 @@ async def test_a_malformed_head_is_refused(serve: Any, head: bytes) -> None:
 async def test_malformed_forwarded_headers_are_dropped(serve: Any) -> None:
     async with serve() as leader:
         leader.core.answer = lambda request: None
-        headers = [[b"x-vault-token", b"t"], [b"a", b"b\r\nc: d"], [b"a"], "b", [1, b"c"]]
+        headers = [[b"x-vault-token", b"t"], [b"a", b"b\r\nc: d"], [b"a"], "b", [1, b"c"], LIMITS]
         assert (await ask(leader, msgpack.packb(["DELETE", "/v1/secret/a", headers, ""])))[0] == 204
         assert leader.core.requests[0].token == "t"
 
 
 async def test_a_forwarded_body_above_the_limit_is_refused(serve: Any) -> None:
-    async with serve(max_request_size=1000) as leader:
+    async with serve() as leader:
         assert (await ask(leader, packed("PUT", "/v1/secret/a"), bytes(1001)))[0] == 413
         assert not leader.core.requests

@@ -12,13 +12,11 @@ from collections.abc import Callable, Iterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
 from holdfast.core.storage_keys import REQUIRED
-from holdfast.core.upgrade_guard import FORMAT_MARKER_KEY
 from holdfast.logical.response import ApiError, StandbyError
 from holdfast.seals.types import WrongSealKey
 from holdfast.snapshot.archive import SEALED, SUMS, ArchiveReader
@@ -290,33 +288,6 @@ async def test_a_state_of_a_foreign_layout_is_refused(setup: Any, key: str, monk
                 assert (answer.status, answer.json()) == (400, {"errors": [FOREIGN]})
         assert found.cluster.restored == []
         assert list(found.spool.iterdir()) == []
-
-
-@pytest.mark.parametrize(
-    ("key", "since"),
-    [
-        ("audit/1/salt", 3),
-        (FORMAT_MARKER_KEY, 3),
-        ("sys/token/roles/a", 4),
-        ("core/moving/1", 4),
-        ("identity/entity/1", 4),
-        ("core/format-4", 4),
-        ("core/format-5", 5),
-        ("core/format-6", 6),
-        ("core/format-7", 7),
-    ],
-)
-async def test_safeguards_are_not_restored_before_the_upgrade_is_finished(
-    setup: Any, key: str, since: int, monkeypatch: Any
-) -> None:
-    """A leader that runs the earlier version would not enforce them."""
-    async with setup() as found:
-        monkeypatch.setitem(globals(), "ENTRIES", sorted([*ENTRIES, (key, b"x")]))
-        data = await download(found)
-        for written, status in ((since - 1, 400), (since, 204)):
-            assert found.cluster.restored == []
-            found.running.core.cluster = SimpleNamespace(format=written)
-            assert (await found.connection.ask("POST", PATH + "-force", data)).status == status
 
 
 @pytest.mark.parametrize("kind", ["empty", "garbage", "truncated", "last byte", "no keyring"])

@@ -15,7 +15,6 @@ import pytest
 
 from holdfast.audit.registry import DEVICES
 from holdfast.audit.types import AuditSettings, DeviceConfig
-from holdfast.core.upgrade_guard import FORMAT_MARKERS, IDENTITY_FORMAT
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.identity.records import PREFIX, REVISION, Entity
 from holdfast.identity.store import IdentityStore
@@ -319,31 +318,6 @@ async def test_a_login_sets_only_the_external_groups_of_its_own_auth_method(site
         assert set((await site.get(f"identity/entity/id/{entity}"))["group_ids"]) == groups
 
 
-async def test_nothing_is_stored_until_the_upgrade_is_finished(cluster: Any) -> None:
-    site = await Site(cluster).build()
-    site.node.cluster.format = 3
-    for path in ("entity", "entity/name/a", "group", "entity-alias", "group-alias"):
-        assert "finish-upgrade" in await site.refusal(f"identity/{path}", name="a", mount_accessor=site.accessor)
-    for kind in ("jwt", "oidc", "kubernetes"):
-        assert "finish-upgrade" in await site.refusal(f"sys/auth/{kind}", type=kind)
-    assert "finish-upgrade" in (await site.policy("own", OWN_FOLDER % "identity.entity.id"))["warnings"][0]
-    assert await site.policy("own", READ_ALL) == ""
-    token, entity = await site.user("ann")
-    assert (entity, await site.node.stored(PREFIX)) == ("", {})
-    site.node.cluster.format = 4
-    assert (await site.log_in("ann"))[1]["auth"]["entity_id"]
-    assert await site.reads(token) == EVERYTHING
-
-
-@pytest.mark.parametrize(("path", "body"), [("identity/group", {}), ("sys/auth/jwt", {"type": "jwt"})])
-async def test_older_data_without_raft_gets_entities_only_on_request(site: Site, path: str, body: Any) -> None:
-    """No step finishes such an upgrade, and version 0.2.0 would refuse the tokens after a rollback."""
-    await site.node.storage.transaction({}, {}, [FORMAT_MARKERS[IDENTITY_FORMAT]])  # Earlier versions never wrote it.
-    assert ((await site.user("ann"))[1], await site.node.stored(PREFIX)) == ("", {})
-    await site.post(path, **body)
-    assert (await site.user("ann"))[1]
-
-
 async def test_audit_entries_name_the_entity_and_its_policies(new_node: Any, tmp_path: Path) -> None:
     log = tmp_path / "audit.log"
     device = DeviceConfig("main/", "file", "", {"file_path": str(log)})
@@ -522,12 +496,8 @@ async def test_a_policy_can_allow_slashes_but_never_wildcards(cluster: Any) -> N
     site, path = await Site(cluster).build(), "sys/policies/acl/own"
     policy = {"policy": OWN_FOLDER % "identity.entity.metadata.home", "allow_slashes_in_identity_templates": True}
     token, entity = await site.user("ann", metadata={"home": "ann/inner"})
-    cluster.cluster.format = 4
-    assert "finish-upgrade" in await site.refusal(path, **policy)
-    cluster.cluster.format = 5
     await site.post(path, **policy)
     assert (await site.get(path))["allow_slashes_in_identity_templates"]
-    assert await cluster.stored(FORMAT_MARKERS[5])
     for _ in range(2):
         assert await site.reads(token) == ["ann/inner"]
         cluster.core.unsealed().policies.forget()

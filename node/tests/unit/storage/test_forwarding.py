@@ -5,7 +5,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import dataclasses
 import hashlib
 from collections.abc import AsyncIterator
 from typing import Any
@@ -520,31 +519,14 @@ async def test_a_standby_that_does_not_catch_up_says_so(pair: Pair, monkeypatch:
     assert leader.high_availability.is_leader()
 
 
-async def test_a_leader_of_an_earlier_version_is_asked_as_before(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
-    leader, two = pair
+async def test_a_standby_without_a_connection_serves_no_read(pair: Pair, monkeypatch: pytest.MonkeyPatch) -> None:
+    _, two = pair
     replica = two._life.replica
     assert replica is not None
     assert two.high_availability.revision is not None
-    replica.transport.peers["n1"] = dataclasses.replace(replica.transport.peers["n1"], answers=0)
-    assert not replica.leader_answers
-    monkeypatch.setattr(type(replica), "leader_answers", False)  # also when it connects again
-    monkeypatch.setattr(replica.raft, "ask_index", None)
+    monkeypatch.setattr(type(replica), "leader_connected", False)
     assert two.high_availability.revision is None
-    assert await whole(await two.high_availability.forward(b"ab", BufferedBody(b"x"), 5.0)) == (b"ba", b"x")
-    assert open_to(two) == 1
-    for number in range(20):
-        await leader.transaction({}, {"k": str(number).encode()})
-        await two.high_availability.standby_read_barrier()
-        item = await two.get("k")
-        assert item is not None
-        assert item.value == str(number).encode()
-    monkeypatch.setattr("holdfast.storage.raft.forwarding._BARRIER_TIMEOUT_S", 0.1)
-    with monkeypatch.context() as patched:
-        patched.setattr(type(replica), "applied_index", property(lambda self: 0 if self is replica else 9))
-        with pytest.raises(NotLeader, match="did not catch up with the leader n1 within"):
-            await two.high_availability.standby_read_barrier()
-    monkeypatch.setattr(type(replica.machine), "replacing", True)
-    with pytest.raises(Unavailable, match="the data is being replaced"):
+    with pytest.raises(NotLeader, match="the leader n1 could not be reached"):
         await two.high_availability.standby_read_barrier()
 
 

@@ -309,7 +309,7 @@ async def test_a_removed_server_is_rejected(group: Group) -> None:
     transport = three._life.need().transport
     await eventually(lambda: not transport.connected("n1"))
     await transport._dial("n1", leader.membership.cluster_addr)
-    for body in (["remove", "n2"], ["demote", "n2"], ["read_index"]):
+    for body in (["remove", "n2"], ["demote", "n2"]):
         with pytest.raises(TransportError):
             await transport.request("n1", msgpack.packb(body))
     assert {s.node_id for s in leader.membership.servers() if s.voter} == {"n1", "n2"}

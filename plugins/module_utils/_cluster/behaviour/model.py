@@ -86,21 +86,12 @@ def _is_among(server: Server, ranges: tuple[Releases, ...]) -> set[bool]:
 
 
 @dataclass(frozen=True)
-class EarlierHoldfast:
-    """The behaviour of holdfast before the version `before`."""
-
-    before: str
-    behaviour: str
-
-
-@dataclass(frozen=True)
 class Difference:
     """One row of the table. Its texts are in Markdown.
 
     - `name`: the name with which the operator accepts it. It has no colon and no slash. Related rows share one.
     - `deviation`, `usual`: the behaviour of `releases`, and that of holdfast and all others.
     - `inward`, `outward`: the outcome of a move from one of `releases`, and of a move to one of them.
-    - `earlier`: the versions of holdfast that lack the usual behaviour. An inward move to them needs consent.
     """
 
     name: str
@@ -110,13 +101,6 @@ class Difference:
     inward: Outcome | Store = Outcome.CONSENT
     outward: Outcome | Store = Outcome.CONSENT
     releases: tuple[Releases, ...] = (OPENBAO, VAULT)
-    earlier: EarlierHoldfast | None = None
-
-    def earlier_behaviour(self, server: Server) -> str:
-        """Return the behaviour of a holdfast that is known to be too old for the usual one, or ""."""
-        if self.earlier is None or server.product != "holdfast" or not server.version:
-            return ""
-        return self.earlier.behaviour if _numbers(server.version) < _numbers(self.earlier.before) else ""
 
     def deviates(self, server: Server) -> set[bool]:
         """Return whether a server has the deviation, or both answers if its unknown version decides."""
@@ -131,7 +115,7 @@ class Difference:
         if source.version and source == target:  # The version may be the placeholder of a build from source.
             return Outcome.NONE
         if self.is_inward(source, target):
-            outcome = Outcome.CONSENT if self.earlier_behaviour(target) else self.inward
+            outcome = self.inward
         elif False in self.deviates(source) and True in self.deviates(target):
             outcome = self.outward
         else:
@@ -144,7 +128,7 @@ class Difference:
         """Return the plain sentences that say what a move changes for the objects at `paths`."""
         before, after = self.usual, self.deviation
         if self.is_inward(source, target):
-            before, after = self.deviation, self.earlier_behaviour(target) or self.usual
+            before, after = self.deviation, self.usual
         text = f"For {self.setting}: in {source}, {before}. In {target}, {after}.".replace("`", "")
         names = ", ".join(sorted(paths))
         if isinstance(outcome, Store):

@@ -12,7 +12,7 @@ collection's contents/affected.py, prove it in tests/servers/test_behaviour.py, 
 
 from __future__ import annotations
 
-from .model import OPENBAO, VAULT, Difference, EarlierHoldfast, Outcome, Releases, Store
+from .model import OPENBAO, VAULT, Difference, Outcome, Releases, Store
 
 JWT_ISSUER = Difference(
     "jwt-issuer",
@@ -109,7 +109,6 @@ BATCH_TOKENS = Difference(
     "the setting applies, but batch tokens from holdfast do not work",
     Outcome.NOTE,
     Outcome.NOTE,
-    earlier=EarlierHoldfast("0.6.0", "it issues service tokens until it is upgraded to 0.6.0 or later"),
 )
 NO_DEFAULT_POLICY = Difference(
     "no-default-policy",
@@ -394,11 +393,6 @@ CRL_DOWNLOAD = Difference(
     "newly revoked certificates log in",
     "a download uses `HTTP_PROXY` and `HTTPS_PROXY`, follows any redirect, and may have any size",
     outward=Outcome.NONE,
-    earlier=EarlierHoldfast(
-        "0.6.0",
-        "a download must work without a proxy or any redirect, within 15 seconds and 8 MiB, or else newly revoked "
-        "certificates log in",
-    ),
 )
 CRL_URL = Difference(
     "crl-url",

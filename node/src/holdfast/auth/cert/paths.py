@@ -15,7 +15,6 @@ from holdfast.auth.settings import policy_names
 from holdfast.auth.token.entry import TokenEntry
 from holdfast.auth.types import AuthMethod, AuthRequest, LoginResponse, TokenLifetime, invalid_credentials
 from holdfast.eventloop.time_slice import TimeSlicer
-from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.pagination import PAGE, list_page
 from holdfast.framework.records import Record, encode, load
 from holdfast.framework.routes import DELETE, LIST, LOGIN_LIMITS, READ, UPDATE, MountRoute, Routes
@@ -54,7 +53,6 @@ class Cert(AuthMethod):
     """The cert auth method."""
 
     kind = "cert"
-    since = CERTIFICATES_FORMAT
     holders = roles.PREFIX
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:

@@ -14,10 +14,7 @@ from typing import Any
 ALPHABET = string.ascii_letters + string.digits
 WRAPPING = "response-wrapping"  # The only policy of a wrapping token.
 ROOT_TOKEN_PATH = "auth/token/root"  # noqa: S105  # The path of initial and generated root tokens, which have no lease.
-_FORMAT = 2  # The format version of stored entries (docs/decisions/0014).
-# The format of entries with bound CIDRs. A version that would not enforce them rejects the token instead.
-_BOUND_CIDRS_FORMAT = 3
-_ROLE_FORMAT = 4  # The format of entries with a role or an entity, whose limits an earlier version would not apply.
+_FORMAT = 4  # The format version of stored entries (docs/decisions/0014). Formats 2 and 3 have fewer fields.
 _OPTIONAL = ("bound_cidrs", "internal_meta", "role", "entity_id", "batch")
 # The values of the setting `token_type`, indexed by the number under which it is stored.
 TOKEN_TYPES = ("default", "service", "batch", "default-service", "default-batch")
@@ -68,8 +65,7 @@ class TokenEntry:
     def to_bytes(self) -> bytes:
         """Serialise the token's entry as JSON for storage."""
         stored = {name: value for name, value in asdict(self).items() if value or name not in _OPTIONAL}
-        number = _ROLE_FORMAT if self.role or self.entity_id else _BOUND_CIDRS_FORMAT if self.bound_cidrs else _FORMAT
-        return json.dumps({"format": number, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
+        return json.dumps({"format": _FORMAT, **stored.pop("more"), **stored}, separators=(",", ":")).encode()
 
     @classmethod
     def from_bytes(cls, value: bytes) -> TokenEntry:
@@ -82,7 +78,7 @@ class TokenEntry:
             # Format 1 predates the first release. It is the same, but allows no unknown fields.
             number = stored.pop("format", 1)
             more = {name: stored.pop(name) for name in stored.keys() - _FIELDS}
-            if number > _ROLE_FORMAT or (more and number < _FORMAT):
+            if number > _FORMAT or (more and number < 2):
                 raise ValueError("the stored token entry has an unknown format")
             return cls(**stored, more=more)
         except (TypeError, AttributeError, LookupError):

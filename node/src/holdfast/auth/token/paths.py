@@ -8,7 +8,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 from holdfast.auth.token import batch, roles
-from holdfast.auth.token.entry import BATCH_TYPES, ROOT_TOKEN_PATH, WRAPPING, Client, TokenEntry, auth_body, random_text
+from holdfast.auth.token.entry import ROOT_TOKEN_PATH, WRAPPING, Client, TokenEntry, auth_body, random_text
 from holdfast.auth.token.store import TokenStore
 from holdfast.auth.types import AuthRequest, TokenLifetime
 from holdfast.eventloop.keyed_lock import KeyedLock
@@ -72,7 +72,6 @@ class TokenPaths(BackendType):
         tokens: TokenStore,
         has_policy: Callable[[str], Awaitable[object]],
         renewal: Callable[[TokenEntry, AuthRequest], Awaitable[tuple[TtlLimits, TokenLifetime]]],
-        check_format: Callable[[], None],
         identities: IdentityStore,
         accessor: str,
     ) -> None:
@@ -80,7 +79,6 @@ class TokenPaths(BackendType):
 
         - `view` holds the token roles.
         - `renewal` returns the current TTL limits and lifetime from the auth method that issued a token.
-        - `check_format` raises ApiError 400 if token roles cannot be used yet, because an upgrade is not finished.
         - `accessor` is that of this mount, to which the aliases of `entity_alias` belong.
         """
         super().__init__(view, limits)
@@ -88,7 +86,6 @@ class TokenPaths(BackendType):
         self._tokens = tokens
         self._has_policy = has_policy
         self._renewal = renewal
-        self._check_format = check_format
         self._writers = KeyedLock()  # Serialises the writes to each role.
 
     # -- roles
@@ -107,7 +104,6 @@ class TokenPaths(BackendType):
         return None if role is None else Response(roles.shown(role))
 
     async def _write_role(self, request: AuthRequest) -> Response | None:
-        self._check_format()
         name = request.params["role_name"]
 
         async def write() -> Response | None:
@@ -115,8 +111,6 @@ class TokenPaths(BackendType):
             request.check_exists(role is not None)
             role = role or roles.new(name)
             warnings = roles.apply(role, request.data, self.limits)
-            if fields.string(request.data, "token_type") in BATCH_TYPES:
-                await self._tokens.batch.use_format()
             await self._view.transaction({name: version}, {name: encode(role)})
             return Response(warnings=warnings) if warnings else None
 
@@ -188,8 +182,6 @@ class TokenPaths(BackendType):
             entry.renewable = False
         if token:
             warnings.append(_IGNORED_ID if is_batch else _CUSTOM_ID)
-        if is_batch:
-            await self._tokens.batch.use_format()
         if alias := fields.string(data, "entity_alias"):
             entry.entity_id = await self._identities.log_in(self._accessor, alias, None, ())
         if is_batch:
@@ -210,9 +202,7 @@ class TokenPaths(BackendType):
         """Return whether a request creates a batch token. Raises ApiError 400 if its fields do not fit its type."""
         kind = fields.string(data, "type")
         role_type = "default-service" if role is None else roles.token_type(role)
-        # An earlier version may have stored a batch type in a move, and does not apply it.
-        if role_type not in BATCH_TYPES or self._tokens.batch.available():
-            kind = role_type if role_type in ("service", "batch") else kind or role_type.removeprefix("default-")
+        kind = role_type if role_type in ("service", "batch") else kind or role_type.removeprefix("default-")
         if kind not in ("", "service", "batch"):
             raise ApiError(400, "invalid 'token_type' value")
         if kind != "batch":

@@ -81,12 +81,16 @@ def change_error(old: Configuration, new: Configuration, leader: str) -> str | N
     return None
 
 
-def finished(old: Configuration) -> Configuration:
+def finished(old: Configuration, limit: int | None = None) -> Configuration:
     """Return the cluster configuration `old` with its data format raised to the highest that all members can read.
 
     This finishes an upgrade: that format may then be written, and older versions can no longer be members.
+    The format does not rise above `limit`.
     """
-    return replace(old, format=max(old.format, min(m.format for m in old.members)))
+    readable = min(m.format for m in old.members)
+    if limit is not None:
+        readable = min(readable, limit)
+    return replace(old, format=max(old.format, readable))
 
 
 def with_format(old: Configuration, node_id: str, reads: int) -> Configuration:

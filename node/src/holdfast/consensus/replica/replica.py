@@ -170,7 +170,6 @@ class Replica:
             self._addresses.api_addr,
             self._addresses.version,
             life=clone_guard.PROCESS,
-            answers=1,
             seals=self._addresses.seals,
         )
         self.transport = transport.Transport(
@@ -516,12 +515,12 @@ class Replica:
         """
         return await self.proposals.change(lambda old: replace(old, ca=ca))
 
-    async def finish_upgrade(self) -> bool:
-        """Raise the cluster's data format to the highest that all members can read.
+    async def finish_upgrade(self, limit: int | None = None) -> bool:
+        """Raise the cluster's data format to the highest that all members can read, or at most to `limit`.
 
         Return False if it is unchanged. Raises like `Proposals.change`.
         """
-        return await self.proposals.change(membership.finished)
+        return await self.proposals.change(lambda old: membership.finished(old, limit))
 
     async def set_address(self, node_id: str, address: str) -> bool:
         """Change a server's address. Raises like `Proposals.change`."""
@@ -537,15 +536,10 @@ class Replica:
             raise _no_quorum()
 
     @property
-    def leader_answers(self) -> bool:
-        """Return whether this follower can request a read index.
-
-        It can if the leader is connected and its version supports that.
-        """
+    def leader_connected(self) -> bool:
+        """Return whether this follower has a connection to the leader."""
         leader = self.raft.leader_id
-        if leader is None or not self.transport.connected(leader):
-            return False
-        return self.transport.peers[leader].answers > 0
+        return leader is not None and self.transport.connected(leader)
 
     async def ask_index(self) -> float:
         """Wait until a read on this follower is linearizable. Raises NotLeaderError.

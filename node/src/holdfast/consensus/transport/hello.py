@@ -12,7 +12,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from holdfast.consensus.transport import codec
-from holdfast.consensus.types import BASE, FORMAT
+from holdfast.consensus.types import FORMAT, OLDEST_PEER
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,9 +22,9 @@ class Hello:
     - `format`: the highest data format that it can read.
     - `since`: its `Member.since`, as far as it knows.
     - `life`: its process number (consensus/transport/clone_guard.py).
-    - `answers`: 1 if, as leader, it accepts `ReadIndex` and small client requests. Older versions do not.
+    - `answers`: always 1. Without it, a standby of version 0.9.0 would not send `ReadIndex` to this server.
     - `seals`: the same as `ServerHealth.seals`.
-    - `term`: a term of its incarnation (consensus/raft/incarnation.py), or 0 if it has none or is an older version.
+    - `term`: a term of its incarnation (consensus/raft/incarnation.py), or 0 if it has none.
 
     A newer version may append more fields.
     """
@@ -37,7 +37,7 @@ class Hello:
     format: int = FORMAT
     since: int = 0
     life: int = 0
-    answers: int = 0
+    answers: int = 1
     seals: tuple[str, ...] = ()
     term: int = 0
 
@@ -69,8 +69,10 @@ class Hello:
             raise codec.WireError("the peer's hello message is not msgpack") from None
         if not isinstance(fields, list) or len(fields) < 6 or type(fields[0]) is not int:
             raise codec.WireError("the peer's hello message has an unknown format")
-        if not BASE <= fields[0] <= codec.MAX_NUMBER:
-            raise codec.WireError("the peer runs a version from before the first release: upgrade it")
+        if not OLDEST_PEER <= fields[0] <= codec.MAX_NUMBER:
+            raise codec.WireError(
+                f"the peer reads data formats up to {fields[0]}, and this version needs {OLDEST_PEER}: upgrade the peer"
+            )
         if not all(isinstance(f, str) for f in fields[1:6]):
             raise codec.WireError("the peer's hello message has a field of the wrong type")
         node_id, cluster_id, address, api_addr, version = fields[1:6]

@@ -18,17 +18,16 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from typing import NamedTuple
 
-from holdfast.audit.types import AuditSettings, DeviceConfig
+from holdfast.audit.types import DeviceConfig
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import BarrierError
 from holdfast.core.audit.devices import Devices
 from holdfast.core.audit.hashing import Salt
 from holdfast.core.mounts.entry import MountEntry, whole_table
 from holdfast.core.mounts.table import MountTable
-from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
 from holdfast.logical.response import ApiError
 from holdfast.storage.space_freeing import frees_space
-from holdfast.storage.types import ABSENT, RaftMembership, StorageError, Version
+from holdfast.storage.types import ABSENT, StorageError, Version
 
 TABLE_KEY, LOCAL_KEY = "core/audit", "core/local-audit"
 HEADERS_KEY = "sys/audited-headers-config/audited-headers"
@@ -56,39 +55,16 @@ class _Stored(NamedTuple):
 _EMPTY_TABLE = _Stored([], {}, ABSENT, {})
 
 
-def check_format(cluster: RaftMembership | None, settings: AuditSettings) -> None:
-    """Raise ApiError 400 if `audit` blocks are configured while an upgrade is unfinished.
-
-    A leader of an earlier version would ignore them. A server that has no Raft state yet does not know the cluster's
-    data format, so no error is raised there.
-    """
-    if settings.declared and cluster is not None and 0 < cluster.format < SAFEGUARDS_FORMAT:
-        raise ApiError(
-            400,
-            "audit blocks cannot be used until the upgrade is finished, since an earlier version would not audit: "
-            "remove them from this server's configuration until every server runs the new version and 'holdfast "
-            "operator raft finish-upgrade' is done",
-        )
-
-
 class AuditTable:
     """The audit table of an unsealed server.
 
     `leads()` returns whether this server is the leader and may write to it.
     """
 
-    def __init__(
-        self,
-        barrier: Barrier,
-        mounts: MountTable,
-        devices: Devices,
-        cluster: RaftMembership | None,
-        leads: Callable[[], bool],
-    ) -> None:
+    def __init__(self, barrier: Barrier, mounts: MountTable, devices: Devices, leads: Callable[[], bool]) -> None:
         self._barrier = barrier
         self._mounts = mounts
         self._devices = devices
-        self._cluster = cluster
         self._leads = leads
         self._lock = asyncio.Lock()  # Prevents an older read from overwriting a newer one.
         self._stored = _EMPTY_TABLE
@@ -132,7 +108,6 @@ class AuditTable:
             )
         if "prefix" in device.options and not settings.prefixing:
             raise ApiError(400, "audit log prefixing is not allowed")
-        require_format(self._cluster, SAFEGUARDS_FORMAT, "an audit device")
         _check_free(self.entries, device.path)
         try:
             await self._devices.test(device)
@@ -184,7 +159,6 @@ class AuditTable:
     async def _load(self, barrier: Barrier) -> None:
         while True:
             stored, settings = await _read(barrier), self._devices.settings
-            check_format(self._cluster, settings)
             wanted = _as_declared(stored.entries, settings.declared)
             settled = wanted == stored.entries and all(entry.uuid in stored.salts for entry in wanted)
             if settled or not self._leads():

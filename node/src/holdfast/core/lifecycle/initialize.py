@@ -20,10 +20,10 @@ from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.keyring import KEYRING_KEY, Keyring
 from holdfast.barrier.memory import Buffer, Key
 from holdfast.cluster.ca import RAFT_TLS_KEY, ClusterCa, new_request
+from holdfast.core.lifecycle import old_data
 from holdfast.core.lifecycle.unsealed import CLUSTER_INFO_KEY
 from holdfast.core.mounts import entry
 from holdfast.core.policy import store
-from holdfast.core.upgrade_guard import FORMAT_MARKERS, IDENTITY_FORMAT
 from holdfast.logical.response import ApiError
 from holdfast.seals import pgp
 from holdfast.seals.registry import SHAMIR, seal_of_shares
@@ -154,8 +154,8 @@ async def create(
         inside[SEAL_KEY_KEY] = key
     if ca is not None:
         inside[RAFT_TLS_KEY] = ca.to_bytes()
-    else:  # Without Raft, only this marker shows that no earlier version has to read the data.
-        inside[FORMAT_MARKERS[IDENTITY_FORMAT]] = b"%d" % IDENTITY_FORMAT
+    else:
+        inside.update(old_data.MARKER)
     values = {
         **{key: barrier.encrypt(key, value) for key, value in inside.items()},
         SEAL_CONFIG_KEY: config.to_bytes(),

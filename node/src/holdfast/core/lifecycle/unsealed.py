@@ -7,9 +7,10 @@ import asyncio
 import contextlib
 import json
 import logging
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from typing import Any
 
 from holdfast.auth.lockout import LockoutConfig
 from holdfast.auth.token.batch import BatchTokens
@@ -28,6 +29,7 @@ from holdfast.core.audit.devices import Devices
 from holdfast.core.audit.table import AuditTable
 from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY, autopilot_config
 from holdfast.core.lifecycle.leader_record import announce
+from holdfast.core.lifecycle.old_data import OldData
 from holdfast.core.login.issuer import TokenIssuer
 from holdfast.core.login.lockout import LockedUsers
 from holdfast.core.mounts.entry import MountEntry, read_tables
@@ -37,6 +39,7 @@ from holdfast.core.mounts.upgrades import MountUpgrades
 from holdfast.core.paths import Paths
 from holdfast.core.policy.access import Access
 from holdfast.core.policy.store import PolicyStore
+from holdfast.core.request import BaseRoute
 from holdfast.core.seal import rekey_response
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.generate_root import RootGeneration
@@ -44,15 +47,7 @@ from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.migration import SealMigration
 from holdfast.core.seal.rekey import Rekey
 from holdfast.core.seal.rotation import KeyRotation
-from holdfast.core.upgrade_guard import (
-    IDENTITY_FORMAT,
-    ROLES_AND_MOVES_FORMAT,
-    logins_get_entities,
-    require_format,
-    writes_format,
-)
 from holdfast.core.wrapping import Wrapping
-from holdfast.framework.backend import BATCH_TOKENS_FORMAT
 from holdfast.identity import records as identity
 from holdfast.identity.paths import IdentityPaths
 from holdfast.identity.store import IdentityStore
@@ -125,6 +120,7 @@ class UnsealedState:
         devices: Devices,
         *,
         logger: logging.Logger,
+        routes: Sequence[BaseRoute[Any]],
         api_addr: str = "",
         limits: TtlLimits | None = None,
         lockouts: LockoutConfig | None = None,
@@ -149,37 +145,25 @@ class UnsealedState:
         self._contents: CachedState | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self.barrier = Barrier(storage)
-        self.policies = PolicyStore(self.barrier, paths, cluster)
+        self.policies = PolicyStore(self.barrier, paths)
         built_in = {"auth/token/": self._token_paths, "identity/": self._identity_paths}
-        self.mounts = MountTable(
-            self.barrier,
-            self._retire,
-            limits or TtlLimits(),
-            self._interrupted,
-            built_in,
-            require_format=partial(require_format, cluster),
-        )
-        batch_tokens = BatchTokens(
-            self.barrier,
-            partial(writes_format, cluster, BATCH_TOKENS_FORMAT),
-            partial(self.mounts.use_format, BATCH_TOKENS_FORMAT, "the use of batch tokens"),
-        )
-        self.tokens = TokenStore(self.barrier, self.mounts, batch_tokens)
+        self.mounts = MountTable(self.barrier, self._retire, limits or TtlLimits(), self._interrupted, built_in)
+        self.tokens = TokenStore(self.barrier, self.mounts, BatchTokens(self.barrier))
         self.identities = IdentityStore(self.barrier.view(identity.PREFIX), self.tokens.salted)
         self.access = Access(self.policies, self.identities, paths)
         self.moves = MountMoves(self.barrier, self.mounts, self.tokens.revocations.revoke_below, self._interrupted)
         self.upgrades = MountUpgrades(self.barrier, self.mounts, logger)
         locked = LockedUsers(self.barrier, lockouts or LockoutConfig())
-        with_entities = partial(logins_get_entities, cluster, self.barrier)
-        self.logins = TokenIssuer(self.mounts, self.tokens, locked, self.identities, with_entities)
+        self.logins = TokenIssuer(self.mounts, self.tokens, locked, self.identities)
         self.wrapping = Wrapping(self.barrier, self.tokens, self.mounts)
-        self.audit = AuditTable(self.barrier, self.mounts, devices, cluster, lambda: ha is None or ha.is_leader())
+        self.audit = AuditTable(self.barrier, self.mounts, devices, lambda: ha is None or ha.is_leader())
         self.data_keys = KeyRotation(storage, self.barrier, cluster, logger)
         self.keyholders = KeyHolders(storage, self.seal)
         self.root_generation = RootGeneration(self.keyholders, self.tokens)
         self.rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal)
         self.recovery_rekey = Rekey(storage, self.keyholders, self.data_keys, self.barrier, self.seal, recovery=True)
         self._seal_change = SealMigration(storage, self.barrier, self.data_keys, seals, cluster, logger, agreed=migrate)
+        self._old_data = OldData(self.barrier, cluster, self.policies, self.mounts, routes, paths, logger)
         self.challenger: Challenger | None = None
         self.rotation: CaRotation | None = None
         if cluster is not None and ha is not None:
@@ -202,7 +186,6 @@ class UnsealedState:
             self.tokens,
             self.policies.get,
             self.logins.renewal,
-            partial(require_format, self._cluster, ROLES_AND_MOVES_FORMAT, "a token role"),
             self.identities,
             mount.entry.accessor,
         )
@@ -214,8 +197,7 @@ class UnsealedState:
                 return None
             return found.entry.prefix, found.entry.type, found.entry.local
 
-        check_format = partial(require_format, self._cluster, IDENTITY_FORMAT, "an entity or group")
-        return IdentityPaths(self.identities, auth_mount, check_format)
+        return IdentityPaths(self.identities, auth_mount)
 
     async def _tend(self) -> None:
         await asyncio.sleep(_RETRY_DELAY_S)  # Let a new leader do its more urgent work first.
@@ -395,6 +377,7 @@ class UnsealedState:
                 self._spawn(self.rotation.run)
             if self._api_addr:
                 self._spawn(partial(announce, self.barrier, self._cluster.node_id, self._api_addr))
+        self._spawn(self._old_data.update)
         self._spawn(self._seal_change.run)
         self._spawn(self.tokens.revocations.sweep)
         self._spawn(self._check_policies)

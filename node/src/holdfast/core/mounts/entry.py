@@ -106,7 +106,7 @@ class MountEntry:
                 config[name] = int(config[name]) * 10**9
         if (
             "token_type" in config and self.type != "token"
-        ):  # The token mount stores the name instead, because earlier versions display the stored value as it is.
+        ):  # The token mount stores the name instead, as stored data has it.
             config["token_type"] = TOKEN_TYPES.index(config["token_type"])
         return json.dumps(
             {

@@ -18,11 +18,11 @@ from holdfast.barrier.barrier import Barrier
 from holdfast.core.mounts.entry import AUTH_PATH, PROTECTED, PROTECTED_AUTH, check_path
 from holdfast.core.mounts.inflight import logins_at
 from holdfast.core.mounts.table import MountTable
-from holdfast.core.upgrade_guard import MOVING_PREFIX
 from holdfast.logical.response import ApiError
 from holdfast.storage.space_freeing import frees_space
 from holdfast.storage.types import StorageError
 
+MOVING_PREFIX = "core/moving/"  # Followed by the ID of a move whose old tokens are still being revoked.
 _MOVED_PREFIX = "core/moved/"  # Followed by the ID of a finished move.
 _KEEP_STATUS_S = 86_400.0  # Minimum seconds for which the status of a finished move can be read.
 

@@ -23,7 +23,6 @@ from holdfast.core.mounts.entry import (
     whole_table,
 )
 from holdfast.core.mounts.inflight import InflightWrites
-from holdfast.core.upgrade_guard import FORMAT_MARKERS, SAFEGUARDS_FORMAT
 from holdfast.engines.registry import ENGINES
 from holdfast.framework.backend import BackendType, Upgrading
 from holdfast.framework.routes import NO_PARAMS, MountRoute
@@ -85,17 +84,13 @@ class MountTable:
         limits: TtlLimits,
         interrupted: Callable[[], None],
         built_in: Mapping[str, Callable[[Mount], BackendType]],
-        *,
-        require_format: Callable[[int, str], None],
     ) -> None:
         """Create an empty table.
 
         - `retire(entry)` cleans up what a disabled mount has left elsewhere, such as its tokens.
         - `interrupted()` is called when an unmount is interrupted. `finish` must be run later.
         - `built_in` creates the backends that need parts of the core, by API path.
-        - `require_format(number, what)` raises ApiError if the cluster does not write that data format yet.
         """
-        self._require_format = require_format
         self._interrupted = interrupted
         self.limits = limits
         self._built_in = built_in
@@ -190,7 +185,6 @@ class MountTable:
             mount.engine = Upgrading(view, mount.limits)
         elif (kind := (AUTH if entry.table == "auth" else ENGINES).get(entry.type)) is not None:
             mount.engine = kind.open(entry.options or {}, view, mount.limits)
-            mount.engine.use_format = self.use_format
         return mount
 
     def renew_leases(self) -> None:
@@ -269,9 +263,7 @@ class MountTable:
             await self.convert()
             if (other := self.conflict(entry)) is not None:
                 raise ApiError(400, f"path is already in use at {other.path}")
-            version = await self._barrier.transaction(
-                {entry.key: ABSENT, **await self._mark_format(entry)}, {entry.key: entry.to_bytes()}
-            )
+            version = await self._barrier.transaction({entry.key: ABSENT}, {entry.key: entry.to_bytes()})
             if await self._still_current(entry.key, version):
                 self._table_of(entry)[entry.path] = self._run(entry)
 
@@ -286,7 +278,7 @@ class MountTable:
             if mount is None or item is None:
                 raise ApiError(409, f"the mount {before.path} was changed by another request; try again")
             entry = change(mount.entry)
-            expected = {entry.key: item.version, **await self._mark_format(entry)}
+            expected = {entry.key: item.version}
             version = await self._barrier.transaction(expected, {entry.key: entry.to_bytes()})
             if (
                 await self._still_current(entry.key, version)
@@ -337,30 +329,6 @@ class MountTable:
         for other in (await read_tables(self._barrier))[1]:
             if other.path == entry.path and other.uuid != entry.uuid:
                 await self._barrier.transaction({}, {UNMOUNTED_PREFIX + other.uuid: other.to_bytes()}, (other.key,))
-
-    async def _mark_format(self, entry: MountEntry) -> dict[str, Version]:
-        """Before `entry` is stored, store the marker of the data format that its type needs.
-
-        Return the transaction precondition that the marker is unchanged, or none if there is no marker. The marker
-        needs its own transaction, because a database does not return the entry's version from a transaction that writes
-        two keys.
-        """
-        if entry.table == "auth":
-            since = max(SAFEGUARDS_FORMAT, AUTH.get(entry.type, BackendType).since)
-        elif (since := ENGINES.get(entry.type, BackendType).since) not in FORMAT_MARKERS:
-            return {}
-        return await self._store_marker(since)
-
-    async def use_format(self, number: int, what: str) -> None:
-        """Mark the data as having a format. Raises ApiError 400, naming `what`, until the upgrade to it is finished."""
-        self._require_format(number, what)
-        await self._store_marker(number)
-
-    async def _store_marker(self, since: int) -> dict[str, Version]:
-        version = await self._barrier.version(FORMAT_MARKERS[since])
-        if version == ABSENT:
-            version = await self._barrier.transaction({}, {FORMAT_MARKERS[since]: b"%d" % since})
-        return {FORMAT_MARKERS[since]: version}
 
     async def _still_current(self, key: str, version: Version) -> bool:
         """Return whether a mount change that this server has just stored is still in storage.

@@ -27,7 +27,6 @@ from holdfast.core.policy.acl import Acl
 from holdfast.core.policy.list_filter import filtered
 from holdfast.core.request import AuthRequirement, BodyFormat, Namespaces, Outcome, Request, ServedBy
 from holdfast.core.router import Route, Router
-from holdfast.core.upgrade_guard import SAFEGUARDS_FORMAT, require_format
 from holdfast.logical import ignored
 from holdfast.logical.path_spec import MAX_STRING_CHARS
 from holdfast.logical.response import (
@@ -263,8 +262,6 @@ class Pipeline:
             current = request.operation in _READS or not route.commits or (engine is not None and not engine.commits)
             if current and not on_standby:
                 await core.storage.read_barrier()
-            if request.wrap_ttl:
-                require_format(core.cluster, SAFEGUARDS_FORMAT, "response wrapping")
             if route.resolve_auth is not None and request.operation in route.handlers:
                 request.auth_requirement = await route.resolve_auth(core, request)
             required = request.auth_requirement

@@ -82,19 +82,18 @@ def _allowed(rule: Rule, acl: Acl | None, endpoints: Iterable[Endpoint]) -> Iter
                 yield endpoint
 
 
-def gains(rules: Sequence[Rule], endpoints: Sequence[Endpoint], paths: Paths, *, new_templates: bool) -> Iterator[Gain]:
-    """Yield the gains of a token with these rules. `new_templates` says that identity templates begin to apply."""
+def gains(rules: Sequence[Rule], endpoints: Sequence[Endpoint], paths: Paths) -> Iterator[Gain]:
+    """Yield the gains of a token with these rules."""
     acl, new = Acl([list(rules)], paths), [one for one in endpoints if one.new]
     for rule in rules:
-        written = rule.path + "*" * rule.prefix
         if not rule.permission.capabilities - {"deny"} or rule.expires <= acl.since:
             continue
         if not rule.templated:
             found = list(_allowed(rule, acl, new))
         else:
-            found = list(_allowed(templates.generalized(rule), None, endpoints if new_templates else new))
-        if found or (rule.templated and new_templates):
-            yield Gain(written, found)
+            found = list(_allowed(templates.generalized(rule), None, new))
+        if found:
+            yield Gain(rule.path + "*" * rule.prefix, found)
 
 
 def already_grants(policies: Mapping[str, Sequence[Rule]], endpoints: Iterable[Endpoint], paths: Paths) -> bool:

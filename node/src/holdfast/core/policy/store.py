@@ -21,17 +21,10 @@ from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Acl, Rule
 from holdfast.core.policy.hcl import PolicySyntaxError, decode
 from holdfast.core.policy.parser import parse_policy, read_new_policy
-from holdfast.core.upgrade_guard import (
-    FORMAT_MARKERS,
-    IDENTITY_FORMAT,
-    SAFEGUARDS_FORMAT,
-    TEMPLATE_SLASHES_FORMAT,
-    require_format,
-)
 from holdfast.eventloop.keyed_lock import KeyedLock
 from holdfast.logical.response import ApiError
 from holdfast.storage.space_freeing import frees_space
-from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, RaftMembership, Version
+from holdfast.storage.types import ABSENT, EntryTooLarge, Item, PreconditionFailed, Version
 
 PREFIX = "sys/policy/"
 _MAX_LOGGED = 100  # Maximum number of unreadable policies that are logged.
@@ -200,9 +193,8 @@ class PolicyStore:
     be missed that way, not even a write that was interrupted and committed later.
     """
 
-    def __init__(self, barrier: Barrier, paths: Paths, cluster: RaftMembership | None = None) -> None:
+    def __init__(self, barrier: Barrier, paths: Paths) -> None:
         self._barrier = barrier
-        self._cluster = cluster
         self._paths = paths
         self._queues = KeyedLock()  # Serialises the writes to each policy.
         self._rules: dict[str, _Compiled] = {}
@@ -256,18 +248,6 @@ class PolicyStore:
             text, rules, warnings = await asyncio.to_thread(self._read, text)  # Parsing a long policy takes seconds.
         except PolicySyntaxError as error:
             raise ApiError(400, f"failed to parse policy: {error}") from None
-        if any(rule.permission.least_wrap or rule.permission.most_wrap for rule in rules):
-            require_format(self._cluster, SAFEGUARDS_FORMAT, "a policy that asks for response wrapping")
-        if any(rule.templated for rule in rules) and self._cluster and self._cluster.format < IDENTITY_FORMAT:
-            warnings.append(
-                "rules with identity templates neither grant nor deny until the upgrade is finished: when every server "
-                "runs the new version, run 'holdfast operator raft finish-upgrade'"
-            )
-        if allows_slashes:
-            require_format(self._cluster, TEMPLATE_SLASHES_FORMAT, "allow_slashes_in_identity_templates")
-            await self._barrier.transaction(
-                {}, {FORMAT_MARKERS[TEMPLATE_SLASHES_FORMAT]: b"%d" % TEMPLATE_SLASHES_FORMAT}
-            )
         async with self._queues.turn(name):
             for _ in range(_ATTEMPTS):
                 item = await self._barrier.get(PREFIX + name)

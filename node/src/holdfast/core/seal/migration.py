@@ -18,7 +18,6 @@ from holdfast.barrier.keyring import Keyring
 from holdfast.barrier.memory import Key
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.rotation import KeyRotation
-from holdfast.core.upgrade_guard import KEY_ROTATION_FORMAT
 from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import (
     RECOVERY_CONFIG_KEY,
@@ -135,14 +134,9 @@ class SealMigration:
         return next(iter(self._seals.keys), "")
 
     def _check_servers_ready(self) -> None:
-        """Raise _NotReady if an upgrade is unfinished or some server could not open the new seal."""
+        """Raise _NotReady if some server could not open the new seal."""
         if self._cluster is None:
             return
-        if self._cluster.format < KEY_ROTATION_FORMAT:
-            raise _NotReady(
-                "the cluster's upgrade must be finished before the seal can change (holdfast operator raft "
-                "finish-upgrade)"
-            )
         state = self._cluster.autopilot_state()
         able = {server.node_id for server in state.servers if self._mark() in server.seals} if state else set()
         lacking = sorted(server.node_id for server in self._cluster.servers() if server.node_id not in able)

@@ -194,7 +194,6 @@ class Rekey:
         `authenticated` is True if a token authorised the request. A cluster without recovery keys then gets its first
         ones at once, and they are returned. Otherwise the result is None.
         """
-        self._data_keys.check("a rekey")
         unseal = await self._keyholders.unseal()
         if self._recovery and unseal:
             raise ApiError(400, _UNSUPPORTED)
@@ -305,7 +304,6 @@ class Rekey:
 
         Raises ApiError 400 and StorageError.
         """
-        self._data_keys.check("a new root key")
         seal = await self._seal()
 
         async def values(keyring: Keyring) -> dict[str, bytes]:

@@ -20,12 +20,10 @@ from holdfast.auth.token.records import SALT_KEY
 from holdfast.barrier.barrier import Barrier
 from holdfast.barrier.key_upgrades import UPGRADES, upgrade_entries
 from holdfast.barrier.keyring import KEYRING_KEY, BarrierError, Keyring, RotationConfig
-from holdfast.core.upgrade_guard import KEY_ROTATION_FORMAT, require_format
 from holdfast.storage.types import PreconditionFailed, RaftMembership, Storage, StorageError, Version
 
 _MIN_BLOCK, _MAX_BLOCK = 1024, 4_194_304  # Smallest and largest block of reserved key uses. The size doubles each time.
 _POLL_INTERVAL_S = 10.0  # Seconds between checks of the key's age and of the followers' progress.
-_UPGRADE_POLL_INTERVAL_S = 1.0  # Seconds between checks while an upgrade is unfinished.
 # Seconds that all servers must stay in contact after a rotation before its key upgrade record is deleted.
 _GRACE_PERIOD_S = 120.0
 _MAX_RECORD_AGE_S = 86_400.0  # Seconds after a rotation at which the record is deleted regardless.
@@ -60,13 +58,6 @@ class KeyRotation:
         """
         self._went_back = True
 
-    def check(self, what: str) -> None:
-        """Raise ApiError 400 if a key rotation or rekey must wait until the cluster's upgrade is finished.
-
-        Servers of an earlier version could not pick up the new key. `what` names the action in the message.
-        """
-        require_format(self._cluster, KEY_ROTATION_FORMAT, what)
-
     async def run(self) -> None:
         """Reserve key uses and rotate the data key when it is due, for as long as this server is the leader.
 
@@ -77,18 +68,16 @@ class KeyRotation:
         self._rotated_at = self._cluster.commit_index if self._cluster is not None else 0
         while True:
             self._wake.clear()
-            waiting = self._cluster is not None and self._cluster.format < KEY_ROTATION_FORMAT
-            if not waiting:
-                # Another leader wrote first, and this server will soon learn that it was replaced.
-                with contextlib.suppress(PreconditionFailed):
-                    await self._catch_up()
-                    if why := await self._due():
-                        await self.rotate(why)
-                    elif not self._barrier.has_reserved_uses:
-                        await self.change(lambda keyring: keyring)
-                    await self._forget_upgrades()
+            # Another leader wrote first, and this server will soon learn that it was replaced.
+            with contextlib.suppress(PreconditionFailed):
+                await self._catch_up()
+                if why := await self._due():
+                    await self.rotate(why)
+                elif not self._barrier.has_reserved_uses:
+                    await self.change(lambda keyring: keyring)
+                await self._forget_upgrades()
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(_UPGRADE_POLL_INTERVAL_S if waiting else _POLL_INTERVAL_S):
+                async with asyncio.timeout(_POLL_INTERVAL_S):
                     await self._wake.wait()
 
     async def _catch_up(self) -> None:
@@ -102,7 +91,7 @@ class KeyRotation:
         keyring, uses = self._barrier.keyring, self._barrier.encryptions
         rotation, stored = keyring.rotation, keyring.active.encryptions
         if not stored:
-            return "an earlier version did not count the uses of the previous key"
+            return "the uses of the previous key were not counted"
         if await self._restored(stored):
             return "the storage was restored, so the previous key's use count is out of date"
         if not rotation.enabled:
@@ -127,14 +116,12 @@ class KeyRotation:
     async def rotate(self, why: str = "asked for") -> None:
         """Add a new data key and encrypt with it from now on.
 
-        Raises ApiError 400 during an upgrade, and StorageError.
+        Raises StorageError.
         """
-        self.check("a new data key")
         await self.change(Keyring.rotated, why=why)
 
     async def configure(self, rotation: RotationConfig) -> None:
         """Store new settings for automatic key rotation. Raises the same errors as `rotate`."""
-        self.check("a change to the key rotation settings")
         await self.change(lambda keyring: keyring.configured(rotation))
         self._wake.set()
 

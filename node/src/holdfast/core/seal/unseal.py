@@ -16,7 +16,6 @@ from holdfast.core.seal.config_cache import SealConfigCache
 from holdfast.core.seal.configured import ConfiguredSeals
 from holdfast.core.seal.key_holders import KeyHolders
 from holdfast.core.seal.shares import ShareCollector
-from holdfast.core.upgrade_guard import KEY_ROTATION_FORMAT, require_format
 from holdfast.logical.response import ApiError
 from holdfast.seals.registry import SHAMIR, seal_of_shares
 from holdfast.seals.types import UNSEAL_KEYS_KEY, Seal, SealConfig, SealError, SealUnavailable, open_root_key
@@ -66,13 +65,11 @@ class Unsealer:
         config = self._config_cache.config
         return config is not None and self._seals.changes_from(config.type)
 
-    def check_migration(self, cluster: RaftMembership | None, migrate: bool) -> None:
+    def check_migration(self, migrate: bool) -> None:
         """Raise ApiError 400 if `migrate` is set without a pending seal migration, or is missing with one."""
         if migrate and not self.changing:
             raise ApiError(400, "no seal migration is in progress; leave migrate out")
-        if migrate:
-            require_format(cluster, KEY_ROTATION_FORMAT, "seal migration")
-        elif self.changing and (cluster is None or cluster.format >= KEY_ROTATION_FORMAT):
+        if self.changing and not migrate:
             raise ApiError(
                 400,
                 f"migrate option not provided and seal migration is pending: "

@@ -20,10 +20,9 @@ from holdfast.engines.pki.authority import Authority, Issuer, extension
 from holdfast.engines.pki.certificates import Draft, Output, parse_ca
 from holdfast.engines.pki.issuing import CSR, NEW_KEY, REQUEST, SIGNATURE, role_parameters
 from holdfast.engines.pki.names import SUBJECT, Names
-from holdfast.engines.pki.parsing import Csr, is_loose
+from holdfast.engines.pki.parsing import Csr
 from holdfast.engines.pki.schemas import Role
 from holdfast.engines.pki.store import Store, stored_certificate
-from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.records import Record
 from holdfast.framework.routes import UPDATE, Handler, MountRequest, MountRoute
 from holdfast.logical import fields
@@ -184,8 +183,6 @@ async def _import(store: Store, request: MountRequest) -> Response:
     certificates, keys = await _bundle(request.data, field)
     if keys and request.path.endswith(("set-signed", "import/cert")):
         raise ApiError(400, f"invalid {field}: this path takes no private key; use issuers/import/bundle")
-    if any(map(is_loose, certificates)):
-        await store.use_format(CERTIFICATES_FORMAT, "a CA that is not in strict DER")
 
     def add(authority: Authority) -> Response:
         added_keys = [authority.add_key(key) for key in keys]

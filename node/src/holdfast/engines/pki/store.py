@@ -19,7 +19,6 @@ from holdfast.engines.pki.encoding import serial_text
 from holdfast.engines.pki.schemas import CERTS, REVOKED, Role
 from holdfast.eventloop import clock
 from holdfast.eventloop.time_slice import TimeSlicer
-from holdfast.framework.backend import CERTIFICATES_FORMAT
 from holdfast.framework.records import Record, encode, load
 from holdfast.framework.view import View
 from holdfast.logical.response import ApiError
@@ -102,8 +101,6 @@ class Store(KeyEngine):
             after = {key: encode(record) for key, record in authority.records().items()}
             puts = {key: value for key, value in after.items() if value != before.get(key) or key == ISSUERS_KEY}
             puts |= await self._issuer_revocations(earlier_issuers | authority.issuers)
-            if any(issuer.urls.get("ocsp_servers") for issuer in authority.issuers.values()):
-                await self.use_format(CERTIFICATES_FORMAT, "ocsp_servers")
             deletes = before.keys() - after.keys()
             await self.publish({ISSUERS_KEY: version}, {**puts, **extra_puts}, deletes)
             self._authority = None
@@ -142,8 +139,6 @@ class Store(KeyEngine):
 
     async def store_settings(self, key: str, version: Version, record: Record) -> None:
         """Commit settings, which may change the CRLs."""
-        if record.get("ocsp_servers"):
-            await self.use_format(CERTIFICATES_FORMAT, "ocsp_servers")
         await self.publish({key: version}, {key: encode(record)})
 
     async def locations(self, issuer: Record) -> list[extensions.Extension]:

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from typing import Any
 
 from holdfast.consensus.replica.replica import Replica
 from holdfast.consensus.transport.stream_client import Pool, ResponseBody
@@ -25,13 +24,11 @@ from holdfast.storage.raft.lifecycle import RaftLifecycle
 from holdfast.storage.raft.requests import Requests
 from holdfast.storage.types import Body, BufferedBody, ForwardHandler, NotLeader, OutcomeUnknown, Unavailable
 
-READ_INDEX, SMALL = "read_index", "forward"
+SMALL = "forward"
 _MAX_SMALL_REQUEST_BYTES = 32_768  # maximum size of a small request's head and body together
 _MAX_SMALL_RESPONSE_BYTES = 1_048_576  # maximum size of its response; no write has a larger one
 _HANDOVER_GRACE_S = 0.1  # time for a previous leader to respond to the requests that it already committed
 _STANDBY_SILENCE_S = 10.0  # the leader cancels a standby's requests after this long without contact
-_BARRIER_TIMEOUT_S = 1.0  # seconds
-_POLL_INTERVAL_S = 0.002  # between checks of the applied index
 
 log = logging.getLogger("holdfast.storage.raft")
 
@@ -70,7 +67,6 @@ class Forwarding:
         self._server: StreamServer
         self._pools: dict[str, Pool] = {}
         self._leader: str | None = None  # the last known leader
-        requests.on(READ_INDEX, lambda _, arguments: self._read_index(arguments))
         requests.on(SMALL, lambda _, arguments: self._handle_small(*arguments[:3]))
         life.add_replica_listener(self)
 
@@ -95,7 +91,7 @@ class Forwarding:
             isinstance(body, BufferedBody)
             and body.piece
             and len(head) + len(body.piece) <= _MAX_SMALL_REQUEST_BYTES
-            and replica.leader_answers
+            and replica.leader_connected
         ):
             return await self._forward_small(leader, head, body.piece, time_left)
         pool = self._pools.get(leader)
@@ -133,34 +129,18 @@ class Forwarding:
     async def standby_read_barrier(self) -> float:
         """Wait until this standby has caught up with the leader, so that a read is linearizable."""
         replica = self._life.need()
-        if replica.leads:
-            await self._read_index([])
-            return 0.0
-        leader = self._follows()
-        if replica.leader_answers:
-            try:
-                return await replica.ask_index()
-            except NotLeaderError as error:
-                if replica.replacing:
-                    raise Unavailable(str(ReplacingError())) from None
-                raise NotLeader(str(error)) from None
-        # The leader runs an older version without ReadIndex messages.
         try:
-            async with asyncio.timeout(_BARRIER_TIMEOUT_S):
-                ok, index = await self._requests.ask(leader, [READ_INDEX], _BARRIER_TIMEOUT_S)
-                if not ok or type(index) is not int:
-                    raise NotLeader(str(index))
-                while replica.applied_index < index or replica.replacing:
-                    await asyncio.sleep(_POLL_INTERVAL_S)
+            if replica.leads:
+                await replica.read_barrier()
                 return 0.0
-        except TransportError as error:
-            raise NotLeader(f"the leader {leader} could not be reached: {error}") from None
-        except TimeoutError:
-            if replica.replacing:
+            leader = self._follows()
+            if not replica.leader_connected:
+                raise NotLeader(f"the leader {leader} could not be reached: there is no connection to it")
+            return await replica.ask_index()
+        except NotLeaderError as error:
+            if replica.replacing and not replica.leads:
                 raise Unavailable(str(ReplacingError())) from None
-            raise NotLeader(
-                f"this server did not catch up with the leader {leader} within {_BARRIER_TIMEOUT_S:g} s"
-            ) from None
+            raise NotLeader(str(error)) from None
 
     def changed(self) -> None:
         """Fail the requests that were forwarded to the previous leader, if leadership has moved."""
@@ -212,14 +192,6 @@ class Forwarding:
             self._requests.admit(peer)
         except NotLeader as error:
             raise NotLeaderError(str(error)) from None
-
-    async def _read_index(self, _: list[Any]) -> int:
-        replica = self._life.need()
-        try:
-            await replica.read_barrier()
-        except NotLeaderError as error:
-            raise NotLeader(str(error)) from None
-        return replica.applied_index
 
     async def _handle_small(self, head: bytes, piece: bytes, time_left: float) -> list[bytes]:
         if self.handler is None:

@@ -118,7 +118,7 @@ class Leadership:
     def revision(self) -> int | None:
         """Return a number that changes whenever a key that servers cache (`BackendContext.kept`) is written."""
         running = self._life.replica
-        return running.written if running is not None and running.leader_answers else None
+        return running.written if running is not None and running.leader_connected else None
 
     async def standby_read_barrier(self) -> float:
         """Wait until this standby has caught up with the leader, so that a read is linearizable."""

@@ -133,9 +133,9 @@ class Membership:
         """Return the data format that the cluster writes, or 0 without a cluster (docs/decisions/0014)."""
         return self._life.replica.configuration.format if self._life.replica is not None else 0
 
-    async def finish_upgrade(self) -> None:
-        """Switch the cluster to the highest data format that every server can read."""
-        await translated(self._life.need().finish_upgrade())
+    async def finish_upgrade(self, limit: int | None = None) -> None:
+        """Switch the cluster to the highest data format that every server can read, or at most to `limit`."""
+        await translated(self._life.need().finish_upgrade(limit))
 
     async def add_server(
         self, node_id: str, address: str, permanent_non_voter: bool, reads: int = 0, public_key: bytes = b""

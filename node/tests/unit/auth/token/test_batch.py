@@ -21,11 +21,11 @@ from holdfast.audit.types import AuditSettings
 from holdfast.auth.token import batch
 from holdfast.barrier.keyring import DataKey
 from tests import batch_tokens
-from tests.batch_tokens import BATCH, BATCH_ROLE, PASSWORD, ROLE, USER
+from tests.batch_tokens import BATCH, PASSWORD, ROLE, USER
 from tests.cert_logins import PLAIN, ROOT
 from tests.providers import Key
 
-SELF, LOGIN, MARKER = "auth/token/lookup-self", "auth/userpass/login/ann", "core/format-7"
+SELF, LOGIN = "auth/token/lookup-self", "auth/userpass/login/ann"
 
 
 async def create(node: Any, token: str | None = None, **fields: Any) -> str:
@@ -209,37 +209,3 @@ async def test_a_token_can_be_wrapped_and_is_hashed_in_the_audit_log(new_node: A
     auth = json.loads(log.read_text().splitlines()[-1])["auth"]
     assert (auth["client_token"], auth["token_type"], "accessor" in auth) == (digest, "batch", False)
     assert token not in log.read_text()
-
-
-@pytest.mark.parametrize(
-    ("path", "body"),
-    [
-        ("auth/token/create", BATCH),
-        (ROLE, BATCH_ROLE),
-        (ROLE, {"token_type": "default-batch"}),
-        (USER, {"token_type": "batch"}),
-        ("sys/auth/userpass/tune", {"token_type": "default-batch"}),
-        ("sys/mounts/auth/userpass/tune", {"token_type": "batch"}),
-        ("sys/auth/new", {"type": "approle", "config": {"token_type": "batch"}}),
-    ],
-)
-async def test_batch_tokens_wait_for_format_7(leader: Any, path: str, body: Any) -> None:
-    leader.cluster.format = 6
-    await add_user(leader, token_type="service")
-    before = await leader.stored()
-    status, response = await leader.call("POST", path, body)
-    assert (status, "finish-upgrade" in response["errors"][0]) == (400, True)
-    assert await leader.stored() == before
-    leader.cluster.format = 7
-    await leader.done("POST", path, body)
-    assert await leader.stored(MARKER)
-
-
-async def test_a_setting_from_an_earlier_move_applies_once_the_upgrade_is_finished(leader: Any) -> None:
-    await add_user(leader, token_type="batch")
-    await leader.done("POST", ROLE, BATCH_ROLE)
-    for written, expected in ((6, "service"), (7, "batch")):
-        leader.cluster.format = written
-        await leader.done("POST", USER, {"token_ttl": 60})
-        created = await leader.done("POST", "auth/token/create/r", {"policies": ["app"]})
-        assert [created["auth"]["token_type"], (await log_in(leader))["token_type"]] == [expected, expected]

@@ -66,7 +66,7 @@ async def test_every_operation_checks_the_stored_token_again(dev: Any, state: An
     if state == "deleted":
         await unsealed.barrier.transaction({}, {}, [key])
     elif state == "newer":
-        await unsealed.barrier.transaction({}, {key: entry.to_bytes().replace(b'"format":2', b'"format":99')})
+        await unsealed.barrier.transaction({}, {key: entry.to_bytes().replace(b'"format":4', b'"format":99')})
     else:
         await unsealed.barrier.transaction({}, {key: dataclasses.replace(entry, **state).to_bytes()})
 

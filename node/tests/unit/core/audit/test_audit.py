@@ -240,8 +240,6 @@ async def test_managing_devices_needs_sudo(node: Any, log: Path) -> None:
     token = (await node.call("POST", "auth/token/create", {"policies": ["p"]}))[1]["auth"]["client_token"]
     for method, path in (("GET", "sys/audit"), ("PUT", "sys/audit/a"), ("DELETE", "sys/audit/a")):
         assert (await node.call(method, path, token=token))[0] == 403
-    node.cluster.format = 2
-    assert "until the upgrade is finished" in str(await enable(node, log))
     node.core.audit.settings = replace(BY_API, prefixing=False)
     assert await enable(node, log, prefix="x") == (400, {"errors": ["audit log prefixing is not allowed"]})
     node.core.audit.settings = replace(BY_API, by_api=False)
@@ -276,19 +274,6 @@ async def test_the_leader_syncs_the_audit_table_with_its_configuration(node: Any
             hashes.add(await hash_of(again, "x"))
         await again.core.shutdown()
     assert len(hashes) == 1
-
-
-async def test_blocks_wait_until_the_upgrade_is_finished(node: Any, log: Path, restart: Any) -> None:
-    await node.core.shutdown()
-    node.cluster.format = 2
-    again = await restart(node, audit=declaring(log))
-    answers = [await again.call("PUT", "sys/unseal", {"key": key}) for key in again.keys[:3]]
-    assert (answers[-1][0], "remove them from this server's configuration" in str(answers[-1])) == (400, True)
-    assert again.core.sealed()
-    assert await again.storage.get("core/audit") is None
-    node.cluster.format = 3
-    assert not (await again.unseal())["sealed"]
-    await again.core.shutdown()
 
 
 async def test_a_standby_picks_up_a_new_device_by_itself(

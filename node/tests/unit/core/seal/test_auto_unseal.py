@@ -207,18 +207,6 @@ async def test_seal_migration_waits_until_every_server_has_the_new_seal(restart:
     await node.core.shutdown()
 
 
-async def test_seal_migration_waits_for_the_end_of_an_upgrade(restart: Any, leader: Any) -> None:
-    """The unseal keys still work in the meantime. Otherwise nobody could finish the upgrade."""
-    leader.cluster.format = 2
-    node = await again(restart, leader, seals=seals(OLD))
-    status, body = await give(node, leader.keys[0], migrate=True)
-    assert (status, "seal migration has to wait until the upgrade is finished" in body["errors"][0]) == (400, True)
-    assert (await give(node, *leader.keys[:3]))[1]["sealed"] is False
-    node.cluster.format = 3
-    assert json.loads(await stored(node, SEAL_CONFIG_KEY))["type"] == "shamir", "nobody has agreed to it"
-    await node.core.shutdown()
-
-
 async def test_migrate_is_refused_without_a_pending_migration(leader: Any) -> None:
     await leader.call("PUT", "sys/seal")
     status, body = await give(leader, leader.keys[0], migrate=True)

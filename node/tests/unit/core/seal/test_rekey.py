@@ -222,13 +222,6 @@ async def test_an_attempt_ends_with_the_term(leader: Any) -> None:
     assert not (await ask(leader, "GET", f"{ROOT}/init"))["started"]
 
 
-async def test_rekey_waits_for_the_end_of_an_upgrade(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(type(leader.cluster), "format", 2)
-    text = "has to wait until the upgrade is finished"
-    assert text in await refused(leader, f"{ROOT}/init", secret_shares=1, secret_threshold=1)
-    assert text in await refused(leader, ROOT)
-
-
 async def test_a_rekey_that_cannot_be_stored_changes_nothing(
     leader: Any, restart: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -149,23 +149,12 @@ async def test_automatic_rotation_after_a_restore(leader: Any) -> None:
     assert (await leader.call("GET", "auth/token/lookup-self"))[0] == 200
 
 
-async def test_automatic_rotation_only_after_an_upgrade_is_finished(
-    leader: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(module, "_UPGRADE_POLL_INTERVAL_S", 0.01)
-    monkeypatch.setattr(type(leader.cluster), "format", 2)
+async def test_a_key_whose_uses_were_not_counted_is_rotated(leader: Any) -> None:
     barrier, storage = leader.core._unsealed_state.barrier, leader.storage
-    await storage.transaction({}, {KEYRING_KEY: barrier.keyring.counted(0).seal()})  # as an earlier version leaves it
+    await storage.transaction({}, {KEYRING_KEY: barrier.keyring.counted(0).seal()})  # as in data of format 2
     leader.cluster.world.elect(None)
     leader.cluster.world.elect(leader.cluster)
     await leader.followed()
-    for path, body in (("sys/rotate", None), ("sys/rotate/config", {"enabled": False})):
-        status, answer = await leader.call("POST", path, body)
-        assert status == 400
-        assert "has to wait until the upgrade is finished" in answer["errors"][0]
-    await asyncio.sleep(0.05)
-    assert term(leader) == 1
-    monkeypatch.setattr(type(leader.cluster), "format", 3)
     await eventually(lambda: term(leader) == 2)
 
 
