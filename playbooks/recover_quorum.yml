@@ -114,7 +114,7 @@
         _hf_recovery: "{{ holdfast_plan }}"
       run_once: true
 
-    # An older holdfast lacks the recovery command, and that command takes the server's address from the configuration.
+    # The recovery command takes the server's address from the configuration.
     - name: Install and configure the managed servers
       ansible.builtin.include_role:
         name: holdfast.raft.holdfast_node

@@ -16,7 +16,7 @@ description:
     autopilot. In a cluster of one or two voters, this applies to all other voters.
   - Before a restart, an unsealed holdfast server also verifies its Raft files, and repairs them from its memory. The
     task fails if damage remains or the verification fails, and no healthy member has the data. This needs C(update) on
-    C(sys/storage/raft/verify). Without it, or with holdfast 0.5.0 and earlier, the task only warns. The files of
+    C(sys/storage/raft/verify). Without it, the task only warns. The files of
     OpenBao and Vault are not checked.
   - After a restart (O(state=serving)), waits until the server is reachable, unsealed and healthy, and receives
     replication at its configured cluster address.

@@ -278,7 +278,7 @@ def info(module: AnsibleModule) -> ClusterInfo:
     settings = module_base.settings_of(module, needs_token=False)
 
     def verify_keys(leader: Client) -> dict[str, object]:
-        return stored_keys.verify(module, lambda: leader, may_begin_rekey=False, routine=True)
+        return stored_keys.verify(module, lambda: leader, may_begin_rekey=False)
 
     reads_snapshot = any(module.params[name] for name in ("read_snapshot", *stored_keys.options()))
     result = raft_info.read(

@@ -103,11 +103,9 @@ from ..module_utils._cluster.key_checks import stored_keys
 
 def run(module: AnsibleModule) -> dict[str, object]:
     may_begin_rekey = not module.check_mode
-    # A rekey attempt then proves all that a snapshot would.
-    routine = may_begin_rekey and not module.params["seal_key_file"]
     return {
         "changed": False,
-        **stored_keys.verify(module, module_base.cluster_of(module).leader, may_begin_rekey, routine),
+        **stored_keys.verify(module, module_base.cluster_of(module).leader, may_begin_rekey),
     }
 
 

@@ -224,12 +224,6 @@ options:
         through the API.
     type: json
     version_added: 0.3.0
-  audit:
-    description: Set this if the run configures audit devices. holdfast servers support them only after their upgrade is
-      finished, so the token must be allowed to read C(sys/storage/raft/upgrade) if a server is changed.
-    type: bool
-    default: false
-    version_added: 0.2.0
 seealso:
   - module: holdfast.raft.raft_gate
 """
@@ -272,6 +266,11 @@ roles:
   type: dict
   sample: {n1: voter, n2: non_voter}
   version_added: 0.5.0
+old_format:
+  description: Whether the running servers of holdfast write a data format that is too old for a rolling change.
+  returned: if they do, and the run starts a server
+  sample: true
+  type: bool
 versions:
   description: The versions of the initialized servers that respond.
   returned: success
@@ -442,7 +441,6 @@ def main() -> None:
         "share_dir": {"type": "path"},
         "allow_ephemeral": {"type": "bool", "default": False},
         "ha_storage": {"type": "bool", "default": False},
-        "audit": {"type": "bool", "default": False},
         "audit_devices": {"type": "json", "no_log": True},
     }
     module: AnsibleModule = module_base.api_module(options)

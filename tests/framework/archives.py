@@ -10,37 +10,29 @@ import shutil
 import subprocess
 import sys
 
-import pytest
-from released.versions import COMMITS
-
 from framework import ROOT
-
-RELEASE_0_2 = COMMITS["0.2.0"]
-
-
-def unpack_release_0_2(home: pathlib.Path, *folders: str) -> None:
-    """Unpack version 0.2.0 from this checkout's history, or skip the test."""
-    sources = subprocess.run(["git", "archive", RELEASE_0_2, *folders], cwd=ROOT, capture_output=True, check=False)
-    if sources.returncode:
-        pytest.skip("this checkout lacks the history with the release 0.2.0")
-    subprocess.run(["tar", "-x", "-C", home], input=sources.stdout, check=True)
-
-
-def release_0_2_archive(home: pathlib.Path) -> str:
-    """Build the archive of holdfast 0.2.0."""
-    unpack_release_0_2(home, "node", "roles")
-    return _build(home, home / "cache")
 
 
 def faulty_archive(home: pathlib.Path, old: str, new: str) -> str:
     """Build an archive from this checkout's sources, with each `old` replaced by `new`."""
+    return _changed_archive(home, {old: new})
+
+
+def next_format_archive(home: pathlib.Path) -> str:
+    """Build an archive of an invented next data format, for which the paths of token roles are new."""
+    changes = {"\nFORMAT = 7 ": "\nFORMAT = 8 ", "create/:role_name=u": "", "roles/:role_name=rud": ""}
+    return _changed_archive(home, changes)
+
+
+def _changed_archive(home: pathlib.Path, changes: dict[str, str]) -> str:
     for part in ("node", "roles"):
         shutil.copytree(ROOT / part, home / part, ignore=shutil.ignore_patterns("tests", ".*", "__pycache__"))
     sources = [home / "node" / "pyproject.toml", *(home / "node" / "src").rglob("*.py")]
-    found = [path for path in sources if old in path.read_text()]
-    assert found, f"the sources have no {old}"
-    for path in found:
-        path.write_text(path.read_text().replace(old, new))
+    for old, new in changes.items():
+        found = [path for path in sources if old in path.read_text()]
+        assert found, f"the sources have no {old}"
+        for path in found:
+            path.write_text(path.read_text().replace(old, new))
     return _build(home, ROOT / ".state" / "cache")
 
 

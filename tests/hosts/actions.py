@@ -187,7 +187,6 @@ class Actions:
 
         - `this`: the checkout
         - `previous`: the last released version, with its own playbooks
-        - `previous_format`: likewise, an earlier one with an older data format
         - `0.5.0`: likewise, the last one with known leaks
         - `next` or `broken`: a modified copy of the checkout
         - `live`: an OpenBao or Vault release file

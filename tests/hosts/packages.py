@@ -32,8 +32,8 @@ PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.4
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
 THIS = "this"
 PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS[LATEST]
-# These releases are installed with their own playbooks. An upgrade from the second skips a data format.
-RELEASE_COMMITS = {PREVIOUS: PREVIOUS_COMMIT, "previous_format": COMMITS["0.4.0"], "0.5.0": COMMITS["0.5.0"]}
+# These releases are installed with their own playbooks. The second has the leaks that the search must find.
+RELEASE_COMMITS = {PREVIOUS: PREVIOUS_COMMIT, "0.5.0": COMMITS["0.5.0"]}
 LIVE, OLDER, VAULT = "live", "older", "vault"  # OpenBao or Vault release files.
 OLDER_VAULT, OPENBAO = "older_vault", "openbao"
 THEIRS = {LIVE, OLDER, VAULT, OLDER_VAULT, OPENBAO}

@@ -23,8 +23,7 @@ import zipfile
 
 import psycopg
 import pytest
-from framework import ROOT
-from framework.archives import faulty_archive, release_0_2_archive
+from framework.archives import faulty_archive, next_format_archive
 from framework.drills import SECRETS, VALUE, Drill, descendants, fill, is_running, needs_bwrap, save
 from framework.products import IS_VAULT, LIVE, LIVE_GATE
 from framework.scheduled import ScheduledJob, needs_rclone
@@ -33,7 +32,7 @@ from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
 from tools import live_server
-from tools.local_cluster import LocalCluster, build_archive
+from tools.local_cluster import LocalCluster
 from tools.local_database import PASSWORD, Postgres, programs
 
 pytestmark = [needs_bwrap, needs_rclone]
@@ -499,18 +498,18 @@ def test_an_upgrade_of_vault_is_rehearsed(tmp_path: pathlib.Path) -> None:
 
 
 @gate
-def test_a_local_cluster_of_0_2_rehearses_its_upgrade_on_a_standby(tmp_path: pathlib.Path) -> None:
-    cluster = LocalCluster(tmp_path / "state", release_0_2_archive(tmp_path))
+def test_a_local_cluster_rehearses_its_upgrade_on_a_standby(tmp_path: pathlib.Path) -> None:
+    cluster = LocalCluster(tmp_path / "state")
     try:
         cluster.play("build")
         assert "Save a snapshot with the playbook snapshot" in cluster.play("drill", fails=True).output
         cluster.play("snapshot")
         said = cluster.play("drill").output
-        assert "with holdfast 0.2.0" in said
+        assert "with holdfast " in said
         assert f"The drill on {cluster.leader()}" not in said
         assert "upgrade: " not in said
         cluster.archive, installed = (
-            build_archive(ROOT / ".state" / "cache"),
+            next_format_archive(tmp_path),
             sorted((cluster.state / "cluster" / "opt").iterdir()),
         )
         said = cluster.play("drill", "-e", "holdfast_drill_host=n3").output

@@ -14,7 +14,6 @@ import typing as t
 import psycopg
 import pytest
 from framework import experiments, used_engines, used_vault
-from framework.archives import release_0_2_archive
 from framework.busy_clients import BusyClients
 from framework.drills import needs_bwrap
 from framework.migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
@@ -309,40 +308,6 @@ def test_a_difference_puts_the_old_cluster_back(clusters: Clusters, old: str, ne
     assert "out of service" in pair.run(*BUILD, fails=True)
     pair.run("holdfast.raft.clean", "-e", "holdfast_clean=production")
     assert [name for name in ("migration", "out-of-service") if (pair.new.home / name).exists()] == []
-
-
-@pytest.fixture(scope="module")
-def release_0_2(tmp_path_factory: pytest.TempPathFactory) -> str:
-    """Build the archive of holdfast 0.2.0."""
-    return release_0_2_archive(tmp_path_factory.mktemp("release"))
-
-
-@pytest.mark.gate
-@pytest.mark.parametrize("new", ["holdfast", pytest.param("live", marks=pytest.mark.live)])
-def test_holdfast_0_2_moves(clusters: Clusters, release_0_2: str, new: str) -> None:
-    pair = clusters("holdfast", new, holdfast_node_archive=release_0_2, **ONE_KEY)
-    pair.build()
-    assert pair.old.call("GET", "sys/health")["version"] == "0.2.0"
-    pair.old.call("POST", "auth/userpass/login/ann", password=VALUE)
-    pair.old.call(
-        "POST", "sys/policies/acl/own", policy='path "app/data/{{identity.entity.id}}" { capabilities = ["read"] }'
-    )
-    assert "Remove them from these policies until after the move: own" in pair.run(*MOVE, fails=True)
-    pair.old.call("DELETE", "sys/policies/acl/own")
-    assert "equal in both clusters" in pair.run(*MOVE)
-    pair.assert_serving(pair.new)
-    pair.run(*BACK)
-    pair.assert_serving(pair.old)
-
-
-@pytest.mark.gate
-def test_a_move_into_holdfast_0_2_is_refused(clusters: Clusters, release_0_2: str) -> None:
-    pair = clusters("holdfast", "holdfast", **ONE_KEY)
-    pair.new.variables["holdfast_node_archive"] = release_0_2
-    pair.build()
-    assert "production runs holdfast 0.2.0, and a migration needs 0.3.0 or later" in pair.run(*MOVE, fails=True)
-    assert not (pair.new.home / "migration").exists()
-    pair.assert_serving(pair.old)
 
 
 @pytest.mark.live

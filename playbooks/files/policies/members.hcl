@@ -46,7 +46,7 @@ path "sys/capabilities-self" {
   capabilities = ["update"]
 }
 
-# Whether the servers may have an automatic seal and audit devices yet.
+# The data format, to refuse a change that old servers cannot follow.
 path "sys/storage/raft/upgrade" {
   capabilities = ["read"]
 }

@@ -53,7 +53,10 @@ def read(inputs: RunInputs) -> Attempt | None:
 
 
 def age(inputs: RunInputs, attempt: Attempt) -> float:
-    """Return the seconds since an attempt began, or infinity without a backup. Only the record is ever rewritten."""
+    """Return the seconds since an attempt began, or infinity if it has saved no snapshot of the data that it replaces.
+
+    The attempt writes that snapshot once, but may write its record again, so the earlier of the two files counts.
+    """
     if not attempt.backup_name:
         return math.inf
     try:

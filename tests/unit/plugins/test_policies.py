@@ -93,8 +93,7 @@ class Work:
         hosts = [
             {"host": name, "node_id": name, "url": url, "restart": name == "n2", **about} for name, url in urls.items()
         ]
-        self.cluster.format = 3
-        self.run(raft_preflight, hosts=hosts, shares=seal.shares, audit=True)
+        self.run(raft_preflight, hosts=hosts, shares=seal.shares)
         self.run(
             raft_preflight,
             hosts=hosts,

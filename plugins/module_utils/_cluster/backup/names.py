@@ -5,8 +5,7 @@
 """The names of snapshot files, and of the records beside them.
 
 A name holds the cluster's name and ID and the time: `production-1a2b3c4d-20260101T020000Z.snap`. After a quorum
-recovery or a rebuild, the ID of the history follows that of the cluster. The jobs and playbooks up to version 0.5.0 do
-not recognise such a name, so they never delete the file.
+recovery or a rebuild, the ID of the history follows that of the cluster.
 """
 
 from __future__ import annotations

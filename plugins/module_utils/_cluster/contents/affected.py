@@ -162,11 +162,10 @@ class AffectedObjects(abc.ABC):
         for mount, names in secrets.items():
             with self._reading(mount, *SIZE_LIMITS):
                 self._secrets(mount, names)
-        if not self._reader.is_earlier_holdfast:
-            with self._reading("identity/", *SIZE_LIMITS):
-                for path, group in templates.read_all(self._reader, "identity/group/id/").items():
-                    if group.get("type") != "external":
-                        self._add(path, objects.of_request({"member_entity_ids": group.get("member_entity_ids")}))
+        with self._reading("identity/", *SIZE_LIMITS):
+            for path, group in templates.read_all(self._reader, "identity/group/id/").items():
+                if group.get("type") != "external":
+                    self._add(path, objects.of_request({"member_entity_ids": group.get("member_entity_ids")}))
 
     def _secrets(self, mount: str, names: t.Sequence[str]) -> None:
         def examine(name: str) -> None:

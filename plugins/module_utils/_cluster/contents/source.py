@@ -12,7 +12,6 @@ import time
 import typing as t
 
 from ..._base.errors import ApiError
-from ..._base.products import version_numbers
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import BulkReader
 from ..._http.host_client import Api
@@ -21,7 +20,6 @@ Json = t.Mapping[str, t.Any]
 POLICIES = "sys/policies/acl/"
 # Policies that cannot be written or given to a token. Not every product lists them.
 INTERNAL_POLICIES = ("root", "response-wrapping", "control-group")
-HOLDFAST_WITH_IDENTITY = "0.3.0"  # The first version with identity and token roles.
 # A float would hide a change in the last digits of a long number.
 _DECODER = json.JSONDecoder(parse_float=decimal.Decimal)
 
@@ -52,11 +50,6 @@ class Source(BulkReader):
         self.product = product.lower()
         self.version = version
         self._clock_offset = clock_offset
-
-    @property
-    def is_earlier_holdfast(self) -> bool:
-        """Return whether the server is a holdfast without identity and token roles."""
-        return self.product == "holdfast" and version_numbers(self.version) < version_numbers(HOLDFAST_WITH_IDENTITY)
 
     def now(self) -> float:
         return time.time() + self._clock_offset

@@ -9,14 +9,12 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.errors import Forbidden, NotPossible, RaftError
-from ..._base.products import HOLDFAST, has_auto_unseal, kind_of, rekey_path, version_numbers, version_of
+from ..._base.products import has_auto_unseal, rekey_path
 from ..._http.client import Client
 from ..seal.key_parser import share_bytes
 from ..seal.rekey import Rekey
 from ..snapshot.metadata import SnapshotContents
 from ..snapshot.present import read_start
-
-FIRST_WITH_PARTIAL_SNAPSHOTS = (0, 3)
 
 
 class Proof(t.NamedTuple):
@@ -47,16 +45,12 @@ def prove_keys(
     shares: t.Sequence[str],
     seal_keys: t.Sequence[bytes] = (),
     may_begin_rekey: bool = False,
-    routine: bool = False,
 ) -> Proofs:
     """Test whether `shares` (unseal or recovery keys) and static `seal_keys` belong to the leader's cluster.
 
     The keys are tried on the first records of a snapshot, which changes nothing. That cannot work for recovery keys
     without a static seal key, or without Raft storage. With `may_begin_rekey`, the shares are then submitted to a trial
     rekey, which is cancelled before it takes effect.
-
-    holdfast before 0.3 counts those records as a saved snapshot, which would hide a dead backup job. A `routine` test
-    does without them.
     """
     seal = leader.get("sys/seal-status").body
     state = None
@@ -64,7 +58,7 @@ def prove_keys(
     snapshot_error = ""
     snapshot_skipped = ""
     try:
-        state = _read_state(leader, seal, routine)
+        state = _read_state(leader, seal)
     except NotPossible as exc:
         snapshot_skipped = str(exc)
         unreadable = snapshot_skipped
@@ -102,11 +96,9 @@ def prove_keys(
     return Proofs(shares_proof, seal_proof, seal_type, seal_key_id, key_index, snapshot_error, snapshot_skipped)
 
 
-def _read_state(leader: Client, seal: t.Mapping[str, t.Any], routine: bool) -> SnapshotContents:
+def _read_state(leader: Client, seal: t.Mapping[str, t.Any]) -> SnapshotContents:
     if (seal.get("storage_type") or "raft") != "raft":
         raise NotPossible("the storage has no snapshots")
-    if routine and kind_of(seal) == HOLDFAST and version_numbers(version_of(seal)) < FIRST_WITH_PARTIAL_SNAPSHOTS:
-        raise NotPossible("that needs holdfast 0.3 or later")
     return read_start(leader)
 
 

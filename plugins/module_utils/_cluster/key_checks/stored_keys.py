@@ -27,9 +27,7 @@ def options() -> module_base.Spec:
     }
 
 
-def verify(
-    module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool, routine: bool
-) -> dict[str, object]:
+def verify(module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool) -> dict[str, object]:
     """Try the keys that the module's options name on the cluster. A key that cannot be read is reported as unproven."""
     shares = []
     seal_keys = []
@@ -42,7 +40,7 @@ def verify(
         seal_keys = _read_seal_keys(module.params["seal_key_file"], module.params["previous_seal_key_file"])
     except KeyStoreError as exc:
         unread["seal_key"] = Proof("unproven", str(exc))
-    proofs = prove_keys(leader(), shares, seal_keys, may_begin_rekey, routine)
+    proofs = prove_keys(leader(), shares, seal_keys, may_begin_rekey)
     return {
         "shares": unread.get("shares", proofs.shares)._asdict(),
         "seal_key": unread.get("seal_key", proofs.seal_key)._asdict(),

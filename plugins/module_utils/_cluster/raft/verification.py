@@ -82,7 +82,7 @@ def _if_offered() -> t.Iterator[None]:
         yield
     except ApiError as exc:
         if exc.status in NOT_OFFERED:
-            raise NotPossible("holdfast 0.5.0 and earlier cannot verify them") from None
+            raise NotPossible("this version of the server cannot verify them") from None
         raise
 
 

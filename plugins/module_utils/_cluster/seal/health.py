@@ -62,7 +62,7 @@ def _confirmed_error(node: Node, client: Client) -> str:
 
 
 def _self_test_error(client: Client) -> str:
-    """Let holdfast test its seal. Before 0.5, it returns the result of its last periodic test."""
+    """Let holdfast test its seal."""
     status = client.get("sys/seal-status?test_seal=true").body
     return "; ".join(map(str, status.get("warnings") or ()))
 

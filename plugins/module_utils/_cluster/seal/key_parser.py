@@ -215,7 +215,7 @@ def _yaml(text: str) -> dict[str, t.Any] | None:
 def _printed(text: str) -> dict[str, t.Any] | None:
     """Parse the text of `operator init`, to which people may have added notes.
 
-    A damaged key in an edited line is skipped if there are valid keys, because versions before 0.5 unsealed with those.
+    A line that someone has edited may have a note instead of a key. It is skipped if the other lines have valid keys.
     """
     lines = [line.strip() for line in text.splitlines() if not line.lstrip().startswith("#")]
     labels = [label for line in lines for label in KEY_LABEL.finditer(line)]

@@ -27,8 +27,6 @@ def read(reader: Reader, table: Table, left_out: dict[str, str], targets: Target
 
     Add all omissions to `left_out`, and the IDs to `targets`.
     """
-    if reader.is_earlier_holdfast:
-        return []
     entities = _all(reader, "entity")
     groups = _all(reader, "group")
     for kind, by_id in (("entity", entities), ("group", groups)):

@@ -15,8 +15,6 @@ from ..._cluster import capabilities, lists, plugin_catalog
 from ..._cluster.audit import masked
 from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Server
-from ..._cluster.contents import templates
-from ..._cluster.contents.affected import listed
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import POLICIES, Json, Unreadable, mounts_of, policy_names
 from . import findings, openbao_fields, tables
@@ -127,8 +125,6 @@ class Check:
         entries += differences.findings
         self._notes += differences.notes
         self._refusals += differences.refusals + findings.refusal(entries)
-        if reader.is_earlier_holdfast:
-            self._ignored_templates(self._texts(policies))
         audit_files = self._audit_files()
         accepted_mounts = [entry["name"] for entry in self._left_behind if entry["accepted"]]
         return {
@@ -204,13 +200,6 @@ class Check:
     def _texts(self, names: t.Sequence[str]) -> dict[str, str]:
         texts = self._reader.each(lambda name: self._reader.get(POLICIES + name)["policy"], names)
         return dict(zip(names, texts))
-
-    def _ignored_templates(self, texts: t.Mapping[str, str]) -> None:
-        if names := [name for name, text in texts.items() if templates.used_in(text)]:
-            self._refusals.append(
-                f"holdfast {self._reader.version} ignores rules with identity templates, and the new cluster would "
-                f"apply them. Remove them from these policies until after the move: {listed(names)}."
-            )
 
     def _differences(
         self, moving: t.Mapping[str, Json], policies: t.Sequence[str], secret_names: t.Mapping[str, t.Sequence[str]]

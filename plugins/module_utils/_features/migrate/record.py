@@ -204,7 +204,7 @@ def _parse(lines: t.Iterator[bytes]) -> Inventory:
         attributes = json.loads(first_line + _END)
         item_lines = iter(lambda: next(lines, b"").strip(b",\n"), _END)  # An early end gives invalid JSON.
         stored_items = map(json.loads, item_lines)
-    else:  # Up to version 0.4.0, the file is one line.
+    else:  # A stored file of version 0.4.0 or earlier is one line.
         attributes = json.loads(first_line)
         stored_items = attributes["items"]
     if attributes.pop("format") != FORMAT:

@@ -164,8 +164,6 @@ LACKS_KINDS: t.Mapping[str, t.Collection[str]] = {
     "openbao": (),
     "vault": (),
 }
-# The lists that holdfast did not serve before it had identity and token roles.
-NOT_IN_EARLIER_HOLDFAST = ("auth/token/roles/", "identity/entity/id/", "identity/group/id/")
 NOT_IN_EARLIER_VAULT = ("/certs/revoked/",)  # The ends of lists that old versions of Vault do not serve.
 # Capabilities that not every product knows. The texts of the policies are compared, so they cannot change unnoticed.
 UNCOMMON_CAPABILITIES = ("scan", "subscribe", "recover")

@@ -2,50 +2,43 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Checks for settings that holdfast servers support only after their upgrade is finished."""
+"""The test for a cluster of holdfast whose data format is too old for a rolling change (decision 14)."""
 
 from __future__ import annotations
 
-import contextlib
+import typing as t
 
-from ..._base.errors import Forbidden, NotFound, Refused
+from ..._base.errors import ApiError
+from ..._base.products import HOLDFAST, version_numbers
 from ..._cluster.session import RAFT
 from ..._http.client import Client
-from .work import UNCHANGED
 
-SEAL_AND_AUDIT_FORMAT = 3  # the first holdfast data format that supports auto-unseal and audit devices
+OLDEST = 7
+FIRST_VERSION = (0, 6)  # the first that reads this format
+PROBLEM = f"writes a data format below {OLDEST}, which is too old for this run"
+ADVICE = "Upgrade it with version 0.9.0 of this collection, and finish there with holdfast_finish_upgrade=true"
+# The status if the storage has no format number, or if the token may not read it.
+UNKNOWN = (400, 403, 404)
 
 
-def check_audit(leader: Client) -> None:
-    """Raise Refused if audit devices cannot be configured yet, because the cluster's upgrade is unfinished.
+def is_old_version(product: str, version: str) -> bool:
+    """Return whether a server's version alone shows that its data format is too old."""
+    return product == HOLDFAST.name and version_numbers(version) < FIRST_VERSION
 
-    A server with audit devices would stay sealed until the upgrade is finished.
+
+def is_old(versions: t.Iterable[str], leader: Client | None) -> bool:
+    """Return whether servers of holdfast with these `versions` are known to write an old format.
+
+    Without the number, the versions decide. That is safe: newer servers enforce all features, and the leader logs the
+    policies that gain a right.
     """
+    if any(is_old_version(HOLDFAST.name, version) for version in versions):
+        return True
+    if leader is None:
+        return False
     try:
-        _check_finished(leader, "holdfast_audit", "would not audit")
-    except Forbidden:
-        raise Refused(
-            f"holdfast_audit needs a token that may read {RAFT}/upgrade, to check that the upgrade is finished; "
-            f"{UNCHANGED}. Run the playbook policies, which adds this permission to the policy holdfast-members"
-        ) from None
-
-
-def check_auto_unseal(leader: Client) -> None:
-    """Raise Refused for a seal migration during an unfinished upgrade.
-
-    If the token may not check this, the first restarted server rejects the migration instead.
-    """
-    with contextlib.suppress(Forbidden):
-        _check_finished(leader, "holdfast_seal", "has only unseal keys")
-
-
-def _check_finished(leader: Client, variable: str, because: str) -> None:
-    try:
-        data_format = int(leader.get(f"{RAFT}/upgrade").data["format"])
-    except NotFound:
-        data_format = 0
-    if data_format < SEAL_AND_AUDIT_FORMAT:
-        raise Refused(
-            f"{variable} has to wait until the upgrade is finished, since an earlier version {because}; {UNCHANGED}. "
-            "Leave it out, run the playbook upgrade with holdfast_finish_upgrade=true, and then set it"
-        )
+        return int(leader.get(f"{RAFT}/upgrade").data["format"]) < OLDEST
+    except ApiError as exc:
+        if exc.status in UNKNOWN:
+            return False
+        raise

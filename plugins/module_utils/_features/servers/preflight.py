@@ -74,6 +74,7 @@ def preflight(module: AnsibleModule) -> Preflight:
         run.test_seal()
         run.check_shares_fit()
         run.check_audit()
+        run.read_data_format()
         run.check_joins_and_restarts()
     return run.result()
 
@@ -99,6 +100,7 @@ class PlannedRun:
         self.nodes: dict[str, Node] = {}
         self.certificates_due = False
         self.is_denied = False
+        self.has_old_format = False
         self.work = Work(initialized=False)
         self.keys = credentials.Keys([])
         self.shares_problem = ""
@@ -223,12 +225,20 @@ class PlannedRun:
 
     def check_audit(self) -> None:
         changing = bool(self.work.restarting or self.work.joining or self.work.sealed or self.postponed)
-        if self.params["audit"]:
-            product = installation.kind_to_install(self.params["servers"], ())
-            if product == HOLDFAST.name and self.observed.view is not None and changing:
-                data_format.check_audit(self._cluster().leader())
         if self.params["audit_devices"]:
             audit_checks.check_devices(self.module, self._cluster(), self.observed, changing)
+
+    def read_data_format(self) -> None:
+        """Find out whether a running cluster of holdfast has an old data format, if the run starts a server in it."""
+        starts_servers = self.work.restarting or self.work.joining or self.work.sealed
+        if self.params["recovery"] or not starts_servers:
+            return
+        running = [node for node in self.nodes.values() if node.initialized and node.product == HOLDFAST.name]
+        voter_count = len([host for host in self.hosts if not host.non_voter and host not in self.work.joining])
+        if not leader_among(running) and len(running) <= voter_count / 2:
+            return  # The stopped servers are enough to open the data with the new version.
+        leader = self._cluster().leader() if self.observed.view is not None else None
+        self.has_old_format = data_format.is_old([node.version for node in running], leader)
 
     def check_joins_and_restarts(self) -> None:
         """Match the hosts with the members, and check that each join can succeed and each restart is safe."""
@@ -282,6 +292,8 @@ class PlannedRun:
             "fresh": _names(work.fresh),
             "asked": self._usable_urls(),
         }
+        if self.has_old_format:
+            result["old_format"] = True
         if result["settled"]:
             result["info"] = info.read(list(self.nodes), self.settings)
         return result

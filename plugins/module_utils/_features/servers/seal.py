@@ -10,12 +10,10 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..._base import overrides
 from ..._base.errors import Refused
-from ..._base.products import HOLDFAST
 from ..._cluster.models import Node
 from ..._cluster.seal import blocks
 from ..._cluster.snapshot.present import present_state
 from ..._http.client import Client, Settings
-from .data_format import check_auto_unseal
 from .work import UNCHANGED, common_seal_type, is_overridden, leader_among
 
 
@@ -35,11 +33,9 @@ def check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> 
         return
 
     leader_node = leader_among(nodes)
-    leader = None
     state = None
     if leader_node and settings.token:
-        leader = Client(leader_node.url, settings)
-        state = present_state(leader)
+        state = present_state(Client(leader_node.url, settings))
     if state:
         protection = blocks.Protection(state.seal_type, state.seal_key_id)
     else:
@@ -54,6 +50,3 @@ def check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> 
             raise Refused(f"{problem}. Nothing was changed", *([] if is_certain else [overrides.SEAL_CHANGE.symptom]))
         if force and blocks.change_error(wanted, configured, protection):
             module.warn(overrides.SEAL_CHANGE.notice)
-    if leader and leader_node and leader_node.product == HOLDFAST.name:
-        if any(blocks.enabled(wanted) != "shamir" for wanted in changed):
-            check_auto_unseal(leader)

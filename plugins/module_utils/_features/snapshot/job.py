@@ -314,7 +314,7 @@ class Job:
             )
         oldest_first = self._complete(files)
         surplus = oldest_first[:-keep]
-        if surplus:  # An interrupted run, or the job of an older version, may not have synced what stays.
+        if surplus:  # An interrupted run may not have synced what stays.
             for name in oldest_first[-keep:]:
                 self._target.sync(name.file, name.file + CHECKSUM)
         for name in surplus:

@@ -10,15 +10,13 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ..._base.errors import ApiError, Forbidden, NotFound, Refused
+from ..._base.errors import Forbidden, NotFound, Refused
 from ..._cluster import capabilities
 from ..._cluster.backup import record
-from ..._cluster.session import RAFT
 from ..._http.client import Client
 
 POLICY = "holdfast-snapshot"
 PERIOD_S = 768 * 3600
-FIRST_DATA_FORMAT = 4  # the first holdfast data format that supports token roles
 PATH = f"auth/token/roles/{POLICY}"
 CREATE_PATH = f"auth/token/create/{POLICY}"
 MEMBERS_POLICY_PATH = "sys/policies/acl/holdfast-members"
@@ -41,10 +39,7 @@ NO_MOUNT = f"the cluster has no mount {record.MOUNT}/ yet, which only an adminis
 
 
 def write(leader: Client, check_mode: bool) -> bool:
-    """Write the role unless it is up to date, and return whether that is a change. Raise ApiError if it is refused.
-
-    Check mode raises Refused if an unfinished upgrade would cause that.
-    """
+    """Write the role unless it is up to date, and return whether that is a change. Raise ApiError if it is refused."""
     try:
         stored = leader.get(PATH).data
     except NotFound as exc:
@@ -55,17 +50,9 @@ def write(leader: Client, check_mode: bool) -> bool:
         return False
     if check_mode:
         capabilities.check(leader, {PATH: ("update",)})
-        _check_data_format(leader)
     else:
         leader.put(PATH, FIELDS)
     return True
-
-
-def _check_data_format(leader: Client) -> None:
-    """Raise Refused if holdfast's data format is known to have no token roles. The other products report none."""
-    with contextlib.suppress(ApiError):
-        if int(leader.get(f"{RAFT}/upgrade").data["format"]) < FIRST_DATA_FORMAT:
-            raise Refused("the cluster's upgrade is not finished")
 
 
 def is_granted(leader: Client) -> bool:

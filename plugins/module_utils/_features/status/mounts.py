@@ -66,7 +66,7 @@ class MountProbe:
 
     def respect_quotas(self, leader: Client) -> None:
         """Use at most a quarter of the global rate limit, which may block this client when it is exceeded."""
-        with contextlib.suppress(Forbidden):  # The policy is from an earlier release.
+        with contextlib.suppress(Forbidden):  # The token may not read quotas.
             for name in _read(leader, f"{QUOTAS}?list=true").get("keys") or ():
                 quota = _read(leader, f"{QUOTAS}/{kv.quoted(name)}")
                 if quota and not quota["path"].strip("/"):

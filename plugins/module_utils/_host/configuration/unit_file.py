@@ -73,7 +73,7 @@ def original_of(text: str, unit_name: str) -> str:
 
 
 def without_new_defaults(text: str) -> str:
-    """Return a configuration or a unit without the defaults that version 0.2.0 of the collection did not write."""
+    """Return a configuration or a unit without the defaults that an older file on a host may lack."""
     return text.replace(plain_hcl({"telemetry": TELEMETRY}), "").replace(NO_SWAP, "")
 
 

@@ -12,7 +12,6 @@ from __future__ import annotations
 
 import base64
 import csv
-import glob
 import os
 import re
 import subprocess
@@ -113,25 +112,13 @@ def _check_binary(home: str, program: str, is_thorough: bool) -> None:
 
 def _check_environment(home: str, is_thorough: bool) -> None:
     if os.path.exists(f"{home}/{RECORD}"):
-        files = _recorded(f"{home}/{RECORD}", home)
+        for file in _recorded(f"{home}/{RECORD}", home):
+            _compare(file, is_thorough)
     else:
         _check_script(f"{home}/bin/holdfast")
         _check_script(f"{home}/{SUPERVISOR}")
-        files = _files_of_wheels(home)
-    for file in files:
-        _compare(file, is_thorough)
     _check_executable(f"{home}/bin/holdfast")
     _probe(home, is_thorough)
-
-
-def _files_of_wheels(home: str) -> list[Expected]:
-    """Return the files that the installed wheels list. Their bytecode has its own test."""
-    files = []
-    for metadata in glob.glob(f"{glob.escape(home)}/lib/*/site-packages/*.dist-info"):
-        files += _recorded(f"{metadata}/RECORD", os.path.dirname(metadata))
-    if not files:
-        raise Damaged(f"{home}/lib has no packages")
-    return [file for file in files if not file.path.endswith(".pyc")]
 
 
 def _recorded(record: str, directory: str) -> list[Expected]:

@@ -41,7 +41,8 @@ class Examination:
         error = (
             rules.cluster_error(old, old_info)
             or rules.cluster_error(new, new_info)
-            or rules.version_error(old, new, [old_info, new_info])
+            or rules.format_error(old, old_info)
+            or rules.format_error(new, new_info)
         )
         if error:
             raise RaftError(error)

@@ -10,15 +10,13 @@ import os
 import typing as t
 
 from ....module_utils._base import ephemeral
-from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import ClusterInfo
-from ....module_utils._cluster.contents.source import HOLDFAST_WITH_IDENTITY
+from ....module_utils._features.servers import data_format
 from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
 from ..restore.rules import check_key_encryption, check_key_storage
 from . import record
 
-OLDEST_SOURCE = "0.2.0"  # Earlier versions of holdfast have no auth methods for the canaries.
 REBUILD = "Remove it with the playbook clean, and build it again"
 
 
@@ -168,22 +166,12 @@ def cluster_error(inputs: RunInputs, info: ClusterInfo) -> str:
     return ""
 
 
-def version_error(old: RunInputs, new: RunInputs, infos: t.Sequence[ClusterInfo]) -> str:
-    """Check that no server has a version of holdfast that is too old.
-
-    `infos` are the results of raft_info for both clusters.
-    """
-    requirements = (
-        (old, OLDEST_SOURCE, "Upgrade it with the playbook upgrade"),
-        (new, HOLDFAST_WITH_IDENTITY, REBUILD),
-    )
-    for (inputs, oldest, advice), info in zip(requirements, infos):
-        for node in info["nodes"]:
-            if node["product"] == "holdfast" and version_numbers(node["version"]) < version_numbers(oldest):
-                return _refusal(
-                    f"The cluster {inputs.name} runs holdfast {node['version']}, and a migration needs {oldest} or "
-                    f"later there. {advice}"
-                )
+def format_error(inputs: RunInputs, info: ClusterInfo) -> str:
+    """Check that no server has a version of holdfast with an old data format."""
+    if any(data_format.is_old_version(node["product"], node["version"]) for node in info["nodes"]):
+        return _refusal(
+            f"The cluster {inputs.name} writes a data format below {data_format.OLDEST}. {data_format.ADVICE}"
+        )
     return ""
 
 

@@ -13,7 +13,6 @@ import typing as t
 
 from ....module_utils._base.address import endpoint, url
 from ....module_utils._base.errors import RaftError, Refused
-from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.contents.version_changes import not_checked
@@ -31,7 +30,6 @@ from ..status import leaders
 from . import failover, fence, recovery
 from .plan import RecoveryPlan
 
-FIRST_WITH_COMMAND = (0, 3)  # the first holdfast version with `operator raft recover`
 CLUSTER_PORT = 8201
 STATUS_TIMEOUT_S = 5
 REPORTED = (
@@ -365,16 +363,12 @@ def _check_survivor(inputs: RunInputs, decision: recovery.Decision) -> None:
     host = decision.survivor
     registered = inputs.registered(host.name)
     inspection = registered.inspection
-    too_old = inspection.get("server") == HOLDFAST.name and version_numbers(inspection["version"]) < FIRST_WITH_COMMAND
-    if decision.stage == "recover" and (too_old or not registered.data["recoverable"]):
+    if decision.stage == "recover" and not registered.data["recoverable"]:
         if inputs.service:
             remedy = f"Install a newer one on {host.name}"
         else:
             remedy = "Leave out holdfast_node_archive, or name a newer archive"
-        raise Refused(
-            "holdfast can recover from quorum loss since version 0.3, which also reads the data of older versions. "
-            f"{remedy}"
-        )
+        raise Refused(f"This version of holdfast has no command to recover from quorum loss. {remedy}")
     seal = inspection.get("seal") or {}
     if seal.get("wanted") is not None:
         old_seal = blocks.enabled(seal["configured"])

@@ -24,7 +24,7 @@ class RollbackSnapshot(t.TypedDict):
     """The snapshot that a run saves before it changes the version."""
 
     path: str  # its file on the controller
-    versions: str  # such as `0.3.0 -> 0.4.0`
+    versions: str  # such as `1.0.0 -> 1.1.0`
     obstacle: str  # the reason why it cannot be saved, if that is known in advance
     is_required: bool  # whether a leader serves, so that the run stops without it
 

@@ -15,11 +15,12 @@ import os
 import typing as t
 
 from ....module_utils._base import overrides
-from ....module_utils._base.errors import RaftError
+from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.behaviour.model import Server
 from ....module_utils._cluster.contents.version_changes import differing_rows
+from ....module_utils._features.servers import data_format
 from ..._plan import installed
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
@@ -36,7 +37,7 @@ class VersionChange(t.NamedTuple):
     new_builds: set[str]
 
     def describe(self) -> str:
-        """Return both versions, such as `0.3.0 -> 0.4.0`. If they are equal, name the builds."""
+        """Return both versions, such as `1.0.0 -> 1.1.0`. If they are equal, name the builds."""
         old = _versions(self.old_builds)
         new = _versions(self.new_builds)
         if old == new:
@@ -76,6 +77,8 @@ def plan_safeguards(
     The hosts `starting` start their servers at once. The hosts `restarting` follow when the cluster has a leader.
     """
     change = detect(inputs, [*starting, *restarting], preflight["versions"])
+    if preflight.get("old_format"):
+        _check_same_build(inputs, [*starting, *restarting], change)
     if not change.hosts or not preflight["initialized"]:
         return {}
     unseals_first = inputs.playbook.builds and set(change.hosts) <= set(restarting)
@@ -101,6 +104,16 @@ def plan_safeguards(
     else:
         safeguards["saving_after_unseal"] = change.hosts[:1]
     return {**plan_report(inputs, change, preflight["versions"]), **safeguards, **checks}
+
+
+def _check_same_build(inputs: RunInputs, hosts: list[str], change: VersionChange) -> None:
+    """Refuse to start another build beside servers with an old data format. A reboot starts the same one."""
+    builds = {_build(inputs.registered(host).inspection.get("version", "")) for host in hosts}
+    if not inputs.reboots and builds - {""} - change.old_builds:
+        raise Refused(
+            f"The cluster {inputs.name} {data_format.PROBLEM}. Nothing was changed. {data_format.ADVICE}. "
+            "Or save a snapshot, stop all servers, and run the playbook build"
+        )
 
 
 def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight, unseals_first: bool) -> BuildPlan:

@@ -49,7 +49,7 @@ RESTARTS = {
     "an unknown result": ([ILLEGIBLE], {}, "not understood", ""),
     "an endless verification": ([ENDLESS], {}, "did not end in 300 seconds", ""),
     "a released policy": ([DENIED], {}, "", "not checked: the token may not update"),
-    "a released server": ([OLDER], {}, "", "not checked: holdfast 0.5.0"),
+    "a server without the endpoint": ([OLDER], {}, "", "not checked: this version"),
     "another server responds": ([BALANCED], {}, "", "not checked: n9 has responded"),
     "others have the data": ([DAMAGED, {}, {}], {}, "", "n2 has the data"),
     "one other has the data": ([DAMAGED, DAMAGED, {}], {}, "", "n3 has the data"),
@@ -112,7 +112,7 @@ STATUSES = {
     "a failed verification": (FAILING, "probe_failed", "", False),
     "an unknown result": (ILLEGIBLE, "probe_failed", "", False),
     "a released policy": (DENIED, "", f"the token may not read {PATH}", False),
-    "a released server": (OLDER, "", "0.5.0 and earlier cannot verify them", False),
+    "a server without the endpoint": (OLDER, "", "of the server cannot verify them", False),
     "another server responds": (BALANCED, "", "n9 has responded instead", False),
 }
 

@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST
+from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except, failing
 
@@ -35,7 +35,6 @@ def use_openbao(build, seal_type="shamir"):
         ({}, {}, {"servers": ["holdfast 1.0.0"]}, "no older version can follow"),
         ({}, {}, {"token": "s.revoked", "token_file": ""}, "this needs a token"),
         ({}, {}, {"token": "s.revoked", "token_file": "", "recovery": True}, "this needs a token"),
-        ({}, {}, {"audit": True}, "holdfast_audit has to wait"),
     ],
 )
 def test_no_override_lifts_these_refusals(build, host, server, options, error, leave_sealed):
@@ -73,22 +72,6 @@ def test_the_leaders_seal_is_tested_for_all_servers(build, status, fails):
     build.lab.nodes["n1"].responses[f"{RAFT}/bootstrap/challenge"] = (status, ["no key"] if status >= 400 else None)
     build.pending()
     assert build.run()["failing_seal"] == (list(IDS) if fails else [])
-
-
-@pytest.mark.parametrize(
-    ("status", "audit_error", "seal_error"), [(403, "holdfast_audit needs a token", ""), (500, "it broke", "it broke")]
-)
-def test_an_upgrade_of_unknown_state(build, status, audit_error, seal_error):
-    build.lab.nodes["n1"].responses[f"{RAFT}/upgrade"] = (status, ["it broke"])
-    build.pending()
-    build.options = {**OVERRIDES, "audit": True}
-    with failing(audit_error):
-        build.run()
-    build.options = OVERRIDES
-    for host in build.hosts.values():
-        host["seal"] = {"configured": {}, "wanted": STATIC, "missing": []}
-    with failing(seal_error):
-        assert build.run()["restarting"] == LEADER_LAST
 
 
 def test_the_seal_that_protects_the_data_cannot_be_left_out(build):
@@ -171,3 +154,12 @@ def test_stopped_servers_become_a_new_cluster_only_if_all_are_known_to_be_empty(
     build.options = {**OVERRIDES, **options}
     with failing(error):
         assert build.run()["initialized"] == build.hosts["n3"]["state"]
+
+
+@pytest.mark.parametrize(("status", "error"), [(403, None), (404, None), (500, "it broke")])
+def test_a_data_format_that_cannot_be_read(build, status, error):
+    build.lab.nodes["n1"].responses[f"{RAFT}/upgrade"] = (status, ["it broke"])
+    build.pending()
+    build.options = OVERRIDES
+    with failing(error):
+        assert "old_format" not in build.run()

@@ -49,27 +49,35 @@ def test_a_recovery_does_not_wait_for_the_lost_leader(build: Build) -> None:
     assert lost.requests == []
 
 
-def test_audit_devices_wait_until_the_upgrade_is_finished(build: Build) -> None:
-    """Otherwise the first server would restart and stay sealed."""
-    build.options["audit"] = True
+@pytest.mark.parametrize(
+    ("version", "data_format", "is_old"), [("0.5.0", 7, True), ("0.9.0", 6, True), ("0.6.0", 7, False)]
+)
+def test_an_old_data_format_is_reported(build: Build, version: str, data_format: int, is_old: bool) -> None:
+    build.cluster.holdfast, build.cluster.format = True, data_format
+    for node in build.lab.nodes.values():
+        node.version = version
+    assert "old_format" not in build.run(), "no server starts"
     build.pending()
-    assert "holdfast_audit has to wait" in build.refused()  # This version has no data formats.
-    build.cluster.holdfast, build.cluster.format = True, 2
-    assert "holdfast_finish_upgrade=true, and then set it" in build.refused()
-    build.options["restart"] = False  # The configuration would still be written.
-    assert "holdfast_audit has to wait" in build.refused()
-    build.cluster.format = 3
-    assert build.run()["waiting"] == LEADER_LAST
+    assert build.run().get("old_format", False) == is_old
+    build.options["recovery"] = True
+    assert "old_format" not in build.run()
 
 
-def test_a_seal_waits_until_the_upgrade_is_finished(build: Build) -> None:
+@pytest.mark.parametrize(("stopped", "is_old"), [(["n1"], True), (["n1", "n2"], False), (IDS, False)])
+def test_a_stopped_majority_may_open_old_data(build: Build, stopped: list[str], is_old: bool) -> None:
+    for name, node in build.lab.nodes.items():
+        node.version, node.sealed = "0.5.0", True
+        if name in stopped:
+            node.stop()
+            build.hosts[name]["running"] = False
+    assert build.run().get("old_format", False) == is_old
+
+
+def test_a_seal_needs_all_of_its_settings(build: Build) -> None:
     wanted = {"static": {"disabled": False, "fingerprints": {"a": "b"}, "key_name": ""}}
     build.pending()
     for entry in build.hosts.values():
         entry["seal"] = {"configured": {}, "wanted": wanted, "missing": []}
-    build.cluster.holdfast, build.cluster.format = True, 2
-    assert "holdfast_seal has to wait until the upgrade is finished" in build.refused()
-    build.cluster.format = 3
     assert build.run()["restarting"] == LEADER_LAST
     build.hosts["n2"]["seal"]["missing"] = ["transit.mount_path"]
     with pytest.raises(ModuleFailed, match=r"holdfast_seal lacks transit\.mount_path, which n2 needs"):

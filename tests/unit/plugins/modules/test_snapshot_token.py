@@ -84,19 +84,17 @@ def test_a_refused_role_is_a_warning_and_changes_no_permission(leader, status, w
 
 
 @pytest.mark.parametrize(
-    ("role", "upgrade", "is_written"),
+    ("role", "is_written"),
     [
-        pytest.param((404, {"errors": ["unsupported path"]}), NOTHING, False, id="earlier version"),
-        pytest.param(NOTHING, with_data({"format": 3}), False, id="unfinished upgrade"),
-        pytest.param(NOTHING, with_data({"format": 4}), True, id="finished upgrade"),
-        pytest.param(NOTHING, (404, {"errors": ["unsupported path"]}), True, id="another product"),
+        pytest.param((404, {"errors": ["unsupported path"]}), False, id="no token roles"),
+        pytest.param(NOTHING, True, id="token roles"),
     ],
 )
 def test_check_mode_predicts_whether_the_servers_have_token_roles(
-    leader: types.SimpleNamespace, role: object, upgrade: object, is_written: bool
+    leader: types.SimpleNamespace, role: object, is_written: bool
 ) -> None:
     leader.capabilities = {token_role.PATH: ["root"]}
-    leader.responses = {("GET", token_role.PATH): role, ("GET", "sys/storage/raft/upgrade"): upgrade}
+    leader.responses = {("GET", token_role.PATH): role}
     result = leader.run(state="role", check=True)
     assert (result["changed"], result["grants_role"]) == (is_written, is_written)
     assert len(leader.warnings) == (0 if is_written else 1)

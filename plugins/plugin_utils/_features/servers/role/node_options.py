@@ -39,9 +39,7 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
     if errors:
         raise NothingChanged(f"the configuration cannot be used: {'; '.join(errors)}")
     server = package.release.server if package.release else HOLDFAST.name
-    error = validation.seal_or_audit_error(
-        json.loads(options["seal"]), json.loads(options["audit"]), server, package.version
-    )
+    error = validation.seal_or_audit_error(json.loads(options["seal"]), json.loads(options["audit"]), server)
     if error:
         raise NothingChanged(error)
     if package.release:

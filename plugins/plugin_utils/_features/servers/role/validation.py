@@ -25,7 +25,6 @@ from .....module_utils._http.client import check_address
 PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
 BACKENDS = {"postgresql": "postgresql"}
 SEALS = {"awskms": "aws"}
-WITHOUT_AUDIT = ("0.0.", "0.1.")  # Prefixes of the holdfast versions that have no audit devices.
 # OpenBao has them built in until 2.6.
 PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")
 
@@ -139,8 +138,8 @@ def seal_plugin_error(release: Release, seal: t.Iterable[str], settings: t.Itera
     )
 
 
-def seal_or_audit_error(seal: t.Any, audit: t.Any, server: str, version: str = "") -> str:
-    """Return an error if the seal or the audit devices are invalid for this product and version.
+def seal_or_audit_error(seal: t.Any, audit: t.Any, server: str) -> str:
+    """Return an error if the seal or the audit devices are invalid for this product.
 
     The error quotes no secret.
     """
@@ -152,16 +151,14 @@ def seal_or_audit_error(seal: t.Any, audit: t.Any, server: str, version: str = "
         devices = devices_in(audit)
     except RaftError as exc:
         return f"holdfast_audit: {exc}"
-    return _audit_error(devices, version) if devices and server == HOLDFAST.name else ""
+    return _audit_error(devices) if devices and server == HOLDFAST.name else ""
 
 
-def _audit_error(devices: t.Sequence[Device], version: str) -> str:
+def _audit_error(devices: t.Sequence[Device]) -> str:
     """Check holdfast's audit devices without contacting a host.
 
     The server validates the remaining options before it restarts.
     """
-    if version.startswith(WITHOUT_AUDIT):
-        return f"holdfast_audit: holdfast {version} has no audit devices; leave it out, or install a later version"
     for device in devices:
         if device.type != "file":
             return f"holdfast_audit: servers of holdfast have no audit device {device.type}; use the type file"

@@ -75,7 +75,6 @@ def installation(tmp_path_factory: pytest.TempPathFactory) -> Installation:
     return Installation(tmp_path_factory.mktemp("installation"))
 
 
-@pytest.mark.parametrize("has_record", [True, False], ids=["new", "from 0.5.0"])
 @pytest.mark.parametrize(
     ("pattern", "change"),
     [
@@ -91,15 +90,23 @@ def installation(tmp_path_factory: pytest.TempPathFactory) -> Installation:
         ("libexec/supervise.py", truncate),
     ],
 )
-def test_damage_is_found_and_repaired(installation, has_record, pattern, change):
-    if not has_record:
-        installation.file(integrity.RECORD).unlink()
+def test_damage_is_found_and_repaired(installation, pattern, change):
     assert installation.damage() == ""
     change(installation.file(pattern))
     damage = installation.damage()
     installation.repair()
     assert damage
     assert installation.damage() == ""
+
+
+@pytest.mark.parametrize(("pattern", "change"), [("bin/holdfast", truncate), ("lib", shutil.rmtree)])
+def test_an_installation_without_a_record_is_kept_while_it_starts(installation, pattern, change):
+    installation.file(integrity.RECORD).unlink()
+    assert installation.damage() == ""
+    change(installation.file(pattern))
+    damage = installation.damage()
+    installation.repair()
+    assert damage
 
 
 @pytest.mark.parametrize("change", [empty, os.unlink])

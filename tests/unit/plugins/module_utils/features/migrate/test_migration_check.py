@@ -194,16 +194,10 @@ SUBSCRIBES = {f"{POLICIES}web": {"policy": RULES.replace("read", "subscribe")}}
             {},
             "",
         ),
-        ({}, {"product": "holdfast", "version": "0.2.0"}, ""),
         ({**OF_ALIAS, **user(alias_metadata={"site": "eu"})}, {}, ""),
         ({**templated("entity.aliases.auth_2.custom_metadata.team"), **user(alias_metadata={"team": "web"})}, {}, ""),
         ({**OF_ALIAS, **APPROLE}, {}, "needs the alias_metadata of auth/apps/role/web"),
-        (
-            templated("entity.name", "read"),
-            {"product": "holdfast", "version": "0.2.0"},
-            "ignores rules with identity templates",
-        ),
-        (templated("entity.name", "read"), {"product": "holdfast", "version": "0.3.0"}, ""),
+        (templated("entity.name", "read"), {"product": "holdfast", "version": "0.9.0"}, ""),
     ],
 )
 def test_what_forbids_a_move(changes, given, refusal):
@@ -370,7 +364,7 @@ def secret_id(expiration_time):
 
 
 NO_HANDLER, INVALID = (404, "no handler for route"), {"sys/capabilities-accessor": (400, "invalid token")}
-EARLY = {"product": "holdfast", "version": "0.2.0"}
+HOLDFAST = {"product": "holdfast", "version": "0.9.0"}
 IDENTITY = mounted("identity/", "identity")
 
 
@@ -395,10 +389,10 @@ IDENTITY = mounted("identity/", "identity")
         (secret((404,), FUTURE), {}, ["kv/data/a"]),
         (secret((500,), PAST), {}, ["kv/data/a"]),
         (secret((500,)), {"left_behind": ["kv/"]}, []),
-        ({**IDENTITY, "identity/entity/id/": NO_HANDLER}, EARLY, []),
-        ({**IDENTITY, "identity/entity/id/": (500,)}, EARLY, ["identity/entity/id/"]),
+        ({**IDENTITY, "identity/entity/id/": NO_HANDLER}, HOLDFAST, ["identity/entity/id/"]),
+        ({**IDENTITY, "identity/entity/id/": (500,)}, HOLDFAST, ["identity/entity/id/"]),
         ({**IDENTITY, "identity/entity/id/": NO_HANDLER}, {}, ["identity/entity/id/"]),
-        ({"auth/people/users/": NO_HANDLER}, EARLY, ["auth/people/users/"]),
+        ({"auth/people/users/": NO_HANDLER}, HOLDFAST, ["auth/people/users/"]),
         ({"auth/people/users/": {"keys": ["ann"]}}, {}, ["auth/people/users/ann"]),
     ],
 )

@@ -839,15 +839,13 @@ def test_the_old_cluster_is_checked_again_before_it_stops(tmp_path):
     world.assert_untouched()
 
 
-@pytest.mark.parametrize(
-    ("old", "new", "message"), [("0.1.0", "0.3.0", "needs 0.2.0"), ("0.2.0", "0.2.0", "needs 0.3.0")]
-)
-def test_an_early_holdfast_is_refused(tmp_path, old, new, message):
+@pytest.mark.parametrize(("old", "new"), [("0.5.0", "0.6.0"), ("0.6.0", "0.5.0")])
+def test_a_holdfast_with_an_old_data_format_is_refused(tmp_path, old, new):
     world = World(tmp_path, source="holdfast")
     world.old.version, world.new.version = old, new
-    with pytest.raises(RaftError, match=message):
+    with pytest.raises(RaftError, match="writes a data format below 7"):
         world.run()
-    world.old.version, world.new.version = "0.2.0", "0.3.0"
+    world.old.version, world.new.version = "0.6.0", "0.6.0"
     world.assert_moved(world.run())
 
 

@@ -202,7 +202,7 @@ def test_only_a_managed_host_gets_a_new_server(variables, starting):
         ({}, {"n2": data(node_id="n7")}, "n2 has the data of n7"),
         ({}, {"n2": empty(old_position=[3, 50])}, "before-recovery-TIME in the data directory of n2 has newer writes"),
         ({}, {"n1": data(free=9)}, "n1 needs 1 MiB more free space"),
-        ({}, {"n1": data(recoverable=False)}, "since version 0.3"),
+        ({}, {"n1": data(recoverable=False)}, "has no command to recover"),
         ({"holdfast_seal": {"static": {}}}, {}, "need the seal key"),
         (UNMANAGED, {"n2": data(installed=False)}, "n2 has data, but no service"),
         (
@@ -231,7 +231,6 @@ def test_an_unsafe_recovery_is_refused(variables, reports, message):
 @pytest.mark.parametrize(
     ("seen", "message"),
     [
-        ({"server": "holdfast", "version": "0.2.0"}, "since version 0.3"),
         (
             {"seal": {"configured": {}, "wanted": {"transit": {"disabled": False}}}},
             "has the seal shamir, and holdfast_seal asks for",

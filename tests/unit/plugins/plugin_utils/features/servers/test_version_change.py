@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import pathlib
 
 import pytest
@@ -52,6 +53,22 @@ def planned(playbook="build", hosts=None, preflight=None, **variables):
 def test_another_build_is_a_change_and_another_python_is_not(previous, version, description):
     change = version_change.detect(run_inputs(hosts={"n1": host(previous, version)}), ["n1"])
     assert (change.describe() if change.hosts else "") == description
+
+
+@pytest.mark.parametrize("playbook", ["build", "upgrade", "grow", "rolling_restart"])
+def test_no_other_build_starts_beside_servers_with_an_old_format(playbook):
+    hosts = dict.fromkeys(ALL, host("0.9.0-aa", "0.9.0-bb", server="holdfast"))
+    with pytest.raises(RaftError, match=r"below 7.*Nothing was changed.*version 0\.9\.0 of this collection"):
+        planned(playbook, hosts, {"old_format": True})
+
+
+@pytest.mark.parametrize(("build", "is_refused"), [("0.9.0-aa", False), ("0.9.0-bb", True)])
+def test_only_the_same_build_joins_servers_with_an_old_format(build, is_refused):
+    """A dead member keeps the format low after the data was opened, and must be replaceable."""
+    hosts = dict.fromkeys(ALL, host("0.9.0-aa", "0.9.0-aa", server="holdfast"))
+    hosts["n3"] = host("", build, running=False, server="holdfast")
+    with pytest.raises(RaftError, match="below 7") if is_refused else contextlib.nullcontext():
+        planned("build", hosts, {"old_format": True, "restarting": [], "joining": ["n3"]})
 
 
 @pytest.mark.parametrize("playbook", ["build", "grow", "rotate_certificates", "rolling_restart"])

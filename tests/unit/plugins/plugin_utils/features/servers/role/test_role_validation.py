@@ -203,13 +203,6 @@ def test_seals_and_audit_devices_are_validated(seal: t.Any, audit: t.Any, server
     assert "secret" not in found
 
 
-def test_audit_devices_are_refused_on_versions_without_them() -> None:
-    audit = [{"type": "file", "options": {"file_path": "stdout"}}]
-    assert "holdfast 0.1.0 has no audit devices" in configuration.seal_or_audit_error({}, audit, "holdfast", "0.1.0")
-    assert not configuration.seal_or_audit_error({}, [], "holdfast", "0.1.0")
-    assert not configuration.seal_or_audit_error({}, audit, "holdfast", "0.10.0")
-
-
 @pytest.mark.parametrize(
     ("server", "version", "seal", "settings", "refused"),
     [
