@@ -79,7 +79,7 @@ def kill_when(process: subprocess.Popen[str], is_due: Callable[[], object]) -> N
 
 
 def remove_programs(folder: Path) -> None:
-    """Remove the installations of holdfast, which a later version installs anew."""
+    """Remove the installations of holdfast, which a later version installs again."""
     for path in folder.glob("*/opt"):
         shutil.rmtree(path)
 
