@@ -6,7 +6,7 @@
 
 The lock is `flock`, which the kernel releases however the run ends. A run locks a file of its user in /tmp, so the
 cluster's home may be missing, read-only or in git. That covers only one machine or container, so AWX jobs also lock a
-file in the home. On Linux, a run first binds the abstract socket that is the only lock of versions up to 0.5.0.
+file in the home. On Linux, a run first binds an abstract socket, which also excludes a run with a private /tmp.
 
 playbooks/tasks/gate.yml keeps runs on different machines from restarting servers at the same time, and `holder`
 identifies the run there.
@@ -274,7 +274,7 @@ def _describe_run() -> str:
 
 
 def _bind_socket(cluster: str) -> None:
-    """Take the lock of versions up to 0.5.0, which only Linux has."""
+    """Take the only lock that excludes a run with a private /tmp, such as a systemd timer. Only Linux has it."""
     if sys.platform != "linux":
         return
     name = _name(cluster)

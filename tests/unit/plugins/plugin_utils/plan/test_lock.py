@@ -5,10 +5,8 @@ from __future__ import annotations
 
 import errno
 import fcntl
-import hashlib
 import multiprocessing
 import os
-import socket
 import subprocess
 import sys
 import types
@@ -241,26 +239,12 @@ def test_the_lock_outlasts_the_removal_of_the_home(start, home):
     assert (home / ".lock").read_text() == "Job 2 of AWX"
 
 
-def test_a_job_of_0_5_0_is_excluded_in_both_orders(start, home):
-    job = start(home, JOB_ID="1")
-    with open(home / ".lock", "r+b", buffering=0) as file:
-        with pytest.raises(BlockingIOError):
-            fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        assert file.read() == b"Job 1 of AWX"
-        job.end()
-        fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        os.pwrite(file.fileno(), b"Job 2 of AWX", 0)
-        assert start(home, JOB_ID="3").waits_for == "Job 2 of AWX"
-
-
-@pytest.mark.skipif(sys.platform != "linux", reason="version 0.5.0 has a lock only on Linux")
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has abstract sockets")
 @pytest.mark.parametrize("start", ["linux"], indirect=True)
-def test_a_run_of_0_5_0_is_excluded_in_both_orders(start, home):
-    address = b"\0holdfast-" + hashlib.sha256(f"{os.getuid()} {home.resolve()}".encode()).hexdigest().encode()
+def test_a_run_with_a_private_tmp_is_excluded(start, home, monkeypatch, tmp_path):
     run = start(home)
-    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as old_lock:
-        with pytest.raises(OSError, match="in use"):
-            old_lock.bind(address)
-        run.end()
-        old_lock.bind(address)
-        assert start(home).waits_for == "Another playbook"
+    (tmp_path / "private").mkdir()
+    monkeypatch.setattr(lock, "SHARED_DIRECTORY", str(tmp_path / "private"))
+    assert start(home).waits_for == "Another playbook"
+    run.end()
+    assert not start(home).waits_for
