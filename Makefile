@@ -25,9 +25,6 @@ PAIRS ?= 7
 SECONDS ?= 900
 # The platforms that `make dist` packs wheels for: Python version, architecture and C library.
 TARGETS ?= $(foreach p,$(subst .,,$(TESTED_PYTHONS)),$(foreach m,x86_64 aarch64,cp$(p)-$(m)-glibc2.28))
-# `make gates` accepts this option of earlier releases, and says that it is ignored.
-CHANGED ?=
-
 # The optional dependencies that `make dist` includes, such as "aws postgresql"; see the extras in node/pyproject.toml.
 EXTRAS ?=
 
@@ -383,7 +380,6 @@ health: venv ## Change real clusters at random, and check what `status` says (ne
 
 .PHONY: gates
 gates: venv ## Run or continue the release checks; GATE=hosts selects any others, LIST=1 shows them
-	@$(if $(CHANGED),echo "gates: CHANGED is ignored. Select parts with GATE")
 	@$(BIN)/python -m tools.gates $(if $(filter-out 0,$(STRICT)),--strict) $(if $(filter-out 0,$(AGAIN)),--again) \
 	  $(if $(filter-out 0,$(LIST)),--list) $(if $(MINUTES),--minutes='$(MINUTES)') $(GATE)
 

@@ -123,13 +123,6 @@ def _inventory_text(group: str, variables: _ClusterVariables, hosts: Values) -> 
     return header + _dump(groups, marks_templates=True)
 
 
-def in_earlier_layout(inventory: str) -> str:
-    """Return an inventory as versions up to 0.6.0 wrote it, without the group of retired hosts."""
-    without_header = re.sub(r"(?m)^#.*\n", "", inventory)
-    cluster_group = without_header.rpartition(f"\n{RETIRED}:\n")[0]
-    return HEADER + cluster_group.replace(f" &{ANCHOR}", "", 1) + "\n"
-
-
 def with_address_templates(variables: Values, variable: str, address: str) -> Values:
     """Return the variables with addresses that follow the host's own, so that they also suit a new host.
 

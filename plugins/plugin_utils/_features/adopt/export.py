@@ -62,8 +62,6 @@ def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mo
     if in_execution_environment():  # A job's inventory is a copy in another directory.
         location = repr(secrets_path)
     inventory, secrets = adopted.render(_plain(inputs.group), hosts, location)
-    if text_of(path) == adopted.in_earlier_layout(inventory):
-        inventory = text_of(path)
     texts = {secrets_path: secrets, path: inventory} if secrets else {path: inventory}
     changed = _write(texts, inputs.check_mode)
     jobs.mark_home(inputs, run_module)  # Jobs with the new inventory would refuse an empty home.
