@@ -4,7 +4,7 @@
 
 """A reader for holdfast's write-ahead log. node/src/holdfast/consensus/wal/writer.py describes the format.
 
-`holdfast operator raft recover` reports the same facts, but it needs a stopped server of version 0.3 or later. This
+`holdfast operator raft recover` reports the same facts, but it needs a stopped server. This
 reader works before anything is stopped or installed.
 """
 

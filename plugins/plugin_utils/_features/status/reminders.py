@@ -82,7 +82,8 @@ def _fingerprints(inputs: RunInputs, backup: Backup, cluster_id: str) -> set[str
     if backup.host_files:
         return {hashlib.sha256(f"{cluster_id} {files}".encode()).hexdigest() for files in backup.host_files}
     keys = inputs.paths.keys
-    # Keys that are not on this controller cannot be compared, but another cluster has other ones.
+    # The keys may be stored elsewhere, where they cannot be hashed. With the cluster's ID in the hash, a new cluster
+    # gets its reminder all the same.
     contents = [cluster_id.encode()]
     if keys.shares_command and keys.place in backup.paths:
         contents += _contents(inputs.paths.old_keys)  # A rekey or a restore saves the keys that it replaces there.

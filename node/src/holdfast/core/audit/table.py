@@ -90,8 +90,7 @@ class AuditTable:
     async def load(self, barrier: Barrier) -> None:
         """Enable the audit devices in the stored table. A leader first updates the table from its own `audit` blocks.
 
-        Raises ApiError for an unknown storage format or an unfinished upgrade. Also raises BarrierError and
-        StorageError.
+        Raises ApiError for an unknown storage format, BarrierError and StorageError.
         """
         async with self._lock:
             await self._load(barrier)

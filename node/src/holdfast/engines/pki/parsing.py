@@ -215,7 +215,7 @@ class _LooseCertificate:
 
 
 def is_loose(certificate: object) -> bool:
-    """Return whether a certificate is a stand-in. Version 0.4 cannot use it, nor can the library's builders."""
+    """Return whether a certificate is a stand-in. The library's builders cannot use it."""
     return isinstance(certificate, _LooseCertificate)
 
 
