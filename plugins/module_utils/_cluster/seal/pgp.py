@@ -10,16 +10,19 @@ The server does the encryption. The key holder's own GnuPG does the decryption, 
 from __future__ import annotations
 
 import base64
-import binascii
 import os
+import re
 import subprocess
 import textwrap
 import typing as t
 
 from ..._base import durable, ephemeral
 from ..._base.errors import KeyStoreError, os_error_as
+from ..._base.reading import decode
 
-KEY = "PUBLIC KEY BLOCK"
+KEY_BLOCK = re.compile(r"-----BEGIN PGP PUBLIC KEY BLOCK-----(.*?)-----END PGP PUBLIC KEY BLOCK-----", re.DOTALL)
+HEADER_OR_CHECKSUM = re.compile(r"\w+:.*|=[A-Za-z0-9+/]{4}")
+KEY_TAGS = (b"\x98", b"\x99", b"\x9a", b"\xc6")  # The first byte of a public key packet.
 MESSAGE = "MESSAGE"
 PASSPHRASE_TIMEOUT_S = 300  # seconds to allow for typing a passphrase
 
@@ -31,15 +34,26 @@ def public_key(path: str) -> str:
     """
     with os_error_as(KeyStoreError, f"the public key {path} cannot be read"), open(path, "rb") as stream:
         content = stream.read()
-    binary = _unarmoured(content, KEY) if b"-----BEGIN PGP" in content else content
-    if binary and not binary[0] & 0x80:  # every PGP packet starts with the high bit set
-        try:
-            binary = base64.b64decode(b"".join(binary.split()), validate=True)
-        except binascii.Error:
-            binary = b""
-    if not binary or not binary[0] & 0x80:
+    keys = public_keys_in(content)
+    if not keys:
         raise KeyStoreError(f"{path} is not a public PGP key: write one with gpg --export --armor NAME")
-    return base64.b64encode(binary).decode()
+    return base64.b64encode(keys[0]).decode()
+
+
+def public_keys_in(content: bytes) -> list[bytes]:
+    """Return the keys in a file, in binary form. The list is empty if there is none, or if one is damaged."""
+    if content.startswith(KEY_TAGS):
+        return [content]
+    text = decode(content)
+    keys = []
+    for block in KEY_BLOCK.findall(text) or [text]:
+        lines = [line.strip() for line in block.splitlines()]
+        base64_lines = [line for line in lines if not HEADER_OR_CHECKSUM.fullmatch(line)]
+        try:
+            keys.append(base64.b64decode("".join("".join(base64_lines).split()), validate=True))
+        except ValueError:
+            return []
+    return keys if all(key.startswith(KEY_TAGS) for key in keys) else []
 
 
 def message(encrypted: str) -> str:
@@ -62,14 +76,15 @@ def _crc24(content: bytes) -> int:
 
 def is_message(content: bytes | None) -> bool:
     """Return whether `content` is an ASCII-armoured PGP message."""
-    return (content or b"").lstrip().startswith(f"-----BEGIN PGP {MESSAGE}-----".encode())
+    return decode(content or b"").lstrip().startswith(f"-----BEGIN PGP {MESSAGE}-----")
 
 
 def decrypted(content: bytes, source: str) -> bytes:
     """Decrypt a message with GnuPG, which may prompt for a passphrase. Raises KeyStoreError."""
     command = ("gpg", "--quiet", "--decrypt")
+    armour = decode(content).lstrip().encode()
     try:
-        process = subprocess.run(command, input=content, capture_output=True, timeout=PASSPHRASE_TIMEOUT_S, check=False)
+        process = subprocess.run(command, input=armour, capture_output=True, timeout=PASSPHRASE_TIMEOUT_S, check=False)
     except FileNotFoundError:
         raise KeyStoreError(
             f"{source} is encrypted with PGP, and there is no gpg here to decrypt it: install GnuPG"
@@ -121,15 +136,3 @@ def check_place(directory: str, keys: t.Sequence[str], allow_ephemeral: bool) ->
             raise KeyStoreError(
                 f"{path} already exists, and key shares are never overwritten: move it away; nothing was initialised"
             )
-
-
-def _unarmoured(content: bytes, kind: str) -> bytes:
-    """Decode an ASCII-armoured block of this `kind`, or return b"" if there is none."""
-    lines = [line.strip() for line in content.decode("ascii", "replace").splitlines()]
-    try:
-        begin = lines.index(f"-----BEGIN PGP {kind}-----")
-        end = lines.index(f"-----END PGP {kind}-----")
-        body = lines[lines.index("", begin) + 1 : end]
-        return base64.b64decode("".join(line for line in body if not line.startswith("=")), validate=True)
-    except (ValueError, binascii.Error):
-        return b""

@@ -184,7 +184,7 @@ def _signed_checksum(url: str, name: str, version: Version, source: Source, own_
     try:
         expired = signature.verify(listing, listing_signature, key, fingerprint)
     except RaftError as exc:
-        if own_key is None and str(exc) == signature.REVOKED:
+        if own_key is None and isinstance(exc, signature.Revoked):
             cached_key.unlink(missing_ok=True)
         raise RaftError(
             f"{listing_url} is not trusted, because {exc}. Check holdfast_release_mirror and holdfast_release_key"

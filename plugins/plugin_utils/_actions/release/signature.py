@@ -6,22 +6,24 @@
 
 from __future__ import annotations
 
-import base64
 import pathlib
 import re
 import subprocess
 import tempfile
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._cluster.seal.pgp import public_keys_in
 
-BLOCK = re.compile(r"-----BEGIN PGP PUBLIC KEY BLOCK-----(.*?)-----END PGP PUBLIC KEY BLOCK-----", re.DOTALL)
-REVOKED = "the key that signed it has been revoked"
 STATUS_ERRORS = {
     "BADSIG": "it was changed after it was signed",
-    "REVKEYSIG": REVOKED,
+    "REVKEYSIG": "the key that signed it has been revoked",
     "EXPSIG": "its signature has expired",
     "NO_PUBKEY": "it was signed with another key",
 }
+
+
+class Revoked(RaftError):
+    """A file was signed with a key that has been revoked."""
 
 
 def verify(content: bytes, signature: bytes, key: bytes, fingerprint: str) -> bool:
@@ -52,17 +54,18 @@ def verify(content: bytes, signature: bytes, key: bytes, fingerprint: str) -> bo
                 "the controller has no gpgv. Install the package gpgv (on RHEL: gnupg2), or gnupg on macOS"
             ) from None
     # The exit status does not tell an expired or revoked key, so only the status lines count.
-    reason = "its signature cannot be read"
+    error = RaftError("its signature cannot be read")
     for report in re.split(r"(?m)^\[GNUPG:\] NEWSIG.*", process.stdout):
         status = dict(re.findall(r"(?m)^\[GNUPG:\] (\w+) ?(.*)", report))
-        if errors := [text for word, text in STATUS_ERRORS.items() if word in status]:
-            reason = errors[0]
+        if words := [word for word in STATUS_ERRORS if word in status]:
+            error_class = Revoked if words[0] == "REVKEYSIG" else RaftError
+            error = error_class(STATUS_ERRORS[words[0]])
         elif "VALIDSIG" in status:
             signer = status["VALIDSIG"].split()[-1]
             if fingerprint in ("", signer):
                 return "EXPKEYSIG" in status
-            reason = f"it was signed with the key {signer}, and the publisher's is {fingerprint}"
-    raise RaftError(reason)
+            error = RaftError(f"it was signed with the key {signer}, and the publisher's is {fingerprint}")
+    raise error
 
 
 def keyring(key: bytes) -> bytes:
@@ -70,14 +73,7 @@ def keyring(key: bytes) -> bytes:
 
     Raise RaftError if it has none.
     """
-    text = key.decode("utf-16" if key[:2] in (b"\xff\xfe", b"\xfe\xff") else "utf-8", "replace")
-    try:
-        blocks = []
-        for block in BLOCK.findall(text):
-            base64_lines = re.findall(r"(?m)^\s*([A-Za-z0-9+/]+=*)\s*$", block)
-            blocks.append(base64.b64decode("".join(base64_lines)))
-    except ValueError:
-        blocks = []
-    if not blocks and key[:1] not in (b"\x98", b"\x99", b"\xc6"):  # The tags of a public key packet.
+    keys = public_keys_in(key)
+    if not keys:
         raise RaftError("the key file holds no PGP public key")
-    return b"".join(blocks) or key
+    return b"".join(keys)

@@ -27,7 +27,12 @@ ARMOURED = "\n".join(
 
 
 @pytest.mark.parametrize(
-    "content", [BINARY, TEXT.encode() + b"\n", ARMOURED.encode(), ARMOURED.replace("\n", "\r\n").encode()]
+    "content",
+    [
+        BINARY,
+        ARMOURED.replace("\n", "\r\n").encode(),
+        *(f"{text}\n".encode(codec) for text in (TEXT, ARMOURED) for codec in ("utf-8", "utf-8-sig", "utf-16")),
+    ],
 )
 def test_a_public_key_is_read(tmp_path: pathlib.Path, content: bytes) -> None:
     (tmp_path / "ann.asc").write_bytes(content)
@@ -51,7 +56,8 @@ def test_a_share_is_a_file_of_its_own(tmp_path: pathlib.Path) -> None:
     assert b"\n=" in content, "the checksum, without which GnuPG reads only some"
     assert pgp._crc24(b"123456789") == 0x21CF02, "the usual check value of CRC-24/OPENPGP"
     assert not pgp.is_message(TEXT.encode())
-    assert pgp._unarmoured(content, pgp.MESSAGE) == BINARY
+    assert TEXT in content.decode().replace("\n", "")
+    assert pgp.is_message(content.decode().encode("utf-16"))
     with pytest.raises(FileExistsError):
         pgp.write(str(tmp_path / "shares"), ["other/ann.asc"], [TEXT])
 
