@@ -155,6 +155,12 @@ refusals:
   type: list
   elements: str
   sample: [The old cluster is in the middle of a seal migration. Finish that first.]
+consents:
+  description: Private. Those of RV(refusals) that O(leave_behind) can lift.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 admits_tls12:
   description: Private. Whether each HTTPS address admits TLS 1.2, or null if the handshake does not show that.
   returned: success

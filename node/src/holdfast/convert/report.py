@@ -49,11 +49,15 @@ class Report:
     @property
     def refusals(self) -> list[str]:
         """Return the sentences that say why the snapshot is not converted, or an empty list."""
+        return [*self.problems, *self.consents]
+
+    @property
+    def consents(self) -> list[str]:
+        """Return the refusals that --leave-behind can lift."""
         missing = sorted(name for name in self.left_behind if not self.accepts(name))
         if not missing:
-            return list(self.problems)
-        consent = f"the move would leave behind {', '.join(missing)}; name each with --leave-behind to accept that"
-        return [*self.problems, consent]
+            return []
+        return [f"the move would leave behind {', '.join(missing)}; name each with --leave-behind to accept that"]
 
     def as_dict(self) -> dict[str, Any]:
         """Return the report as the JSON object that the command prints."""
@@ -72,6 +76,7 @@ class Report:
             "moves": dict(self.moves),
             "left_behind": left_behind,
             "refusals": self.refusals,
+            "consents": self.consents,
             "log_in_again": log_in_again,
             "kept_tokens": self.kept_tokens,
             "replaced_policies": self.replaced_policies,

@@ -37,7 +37,6 @@ Report = t.Dict[str, t.Any]
 MAX_LOGINS = 20
 MAX_NAMES = 10
 # It ends a refusal that only needs the operator's consent.
-CONSENT = re.compile(r"; name each (with|in) \S+ to accept that")
 SPEC: module_base.Spec = {
     "leave_behind": {"type": "list", "elements": "str", "default": []},
     "converter": {"type": "path"},
@@ -209,7 +208,8 @@ def refusal(report: Report) -> str:
     """Return why the report forbids the move, with the way to accept what stays behind, or "" if it allows the move."""
     items = [*(report.get("left_behind") or ()), *(report.get("findings") or ())]
     names = list(dict.fromkeys(item["name"] for item in items))
-    refusals = [text.rstrip(".") for text in report.get("refusals") or () if not CONSENT.search(text)]
+    consents = report.get("consents") or ()  # One sentence below replaces them.
+    refusals = [text.rstrip(".") for text in report.get("refusals") or () if text not in consents]
     unaccepted = list(dict.fromkeys(item["name"] for item in items if not item["accepted"]))
     if unaccepted:
         # Ansible splits -e NAME=VALUE at spaces, and the playbooks split the value at commas.

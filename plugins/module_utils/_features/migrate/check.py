@@ -93,6 +93,7 @@ class Check:
         self._findings: list[findings.Finding] = []
         self._unused: list[str] = []  # Vault's own mounts.
         self._refusals: list[str] = []
+        self._consents: list[str] = []  # The refusals that leave_behind can lift.
         self._notes: list[str] = []
         self._left_behind: list[dict[str, t.Any]] = []
 
@@ -124,11 +125,12 @@ class Check:
         differences = self._differences(moving, policies, secret_names)
         entries += differences.findings
         self._notes += differences.notes
-        self._refusals += differences.refusals + findings.refusal(entries)
+        self._refusals += differences.refusals
+        self._consents += findings.refusal(entries)
         audit_files = self._audit_files()
         accepted_mounts = [entry["name"] for entry in self._left_behind if entry["accepted"]]
         return {
-            "ok": not self._refusals,
+            "ok": not self._refusals and not self._consents,
             "from": {"product": reader.product, "version": reader.version},
             "to": self._to,
             "seal": seal.get("type"),
@@ -138,7 +140,8 @@ class Check:
             "accepted": self._accepted_findings,
             "changed_settings": differences.settings,
             "remove_after": sorted(self._unused + accepted_mounts),
-            "refusals": self._refusals,
+            "refusals": self._refusals + self._consents,
+            "consents": self._consents,
             "audit_files": audit_files,
             "audit_devices": masked(reader.get("sys/audit")),
             "notes": self._notes,
@@ -235,7 +238,7 @@ class Check:
             elif mount["type"] == "transit" and self._reader.product != self._to:
                 self._transit_keys(path)
         if names := [entry["name"] for entry in self._left_behind if not entry["accepted"]]:
-            self._refusals.append(f"OpenBao cannot serve {', '.join(names)}{findings.ACCEPT}.")
+            self._consents.append(f"OpenBao cannot serve {', '.join(names)}{findings.ACCEPT}.")
         if unused := sorted(self._accepted - rows.NAMES - {name.strip("/") for name in self._staying}):
             self._notes.append(
                 f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind."

@@ -41,7 +41,7 @@ class Record:
     """The progress of the migration into one cluster. It holds no secret.
 
     `index` is the snapshot's Raft index, and `late_entries` counts the old cluster's log entries after it. `report`
-    says what moves, and `fault` is the reason why the run goes back.
+    says what moves, and `fault` is the reason why the run goes back, with its `symptoms`.
     """
 
     stage: Stage = "none"
@@ -53,6 +53,7 @@ class Record:
     report: dict[str, t.Any] = dataclasses.field(default_factory=dict)
     late_entries: int = 0
     fault: str = ""
+    symptoms: list[list[str]] = dataclasses.field(default_factory=list)
 
     def __post_init__(self) -> None:
         if self.stage not in t.get_args(Stage):

@@ -18,6 +18,7 @@ import secrets
 import shutil
 import typing as t
 
+from ....module_utils._base import symptoms
 from ....module_utils._base.duration import unix_time
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
@@ -28,7 +29,7 @@ from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._cluster.snapshot import conversion
 from ....module_utils._features.migrate import logins
 from ....module_utils._features.migrate import record as inventories
-from ..._plan import command_line
+from ..._plan import advice, command_line
 from ..._plan.modules import raft_info
 from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs
@@ -227,7 +228,7 @@ class Migration:
             # A server seals itself when it has the restored data. Restarted earlier, it would still need its own keys.
             self._wait(new, "to receive the snapshot", lambda nodes: all(node["sealed"] for node in nodes))
         elif result.get("failed"):
-            raise RaftError(result["msg"])
+            raise RaftError(result["msg"], *symptoms.of_result(result))
         elif self._keeps_cluster_keys():
             restarting = new.wanted
         self._advance("restored")
@@ -369,6 +370,10 @@ class Migration:
         if self._back:
             return {"summary": lines}
         cause = progress.fault.rstrip(".") or "an earlier run had begun to go back"
+        failed_with = symptoms.of_result({"symptoms": progress.symptoms})
+        advised = advice.with_advice(cause, failed_with, new.described(), new.variables)
+        if advised != cause:  # The advice may end with a command.
+            return {"fault": f"The migration failed, so {'. '.join(lines)}. The cause: {advised}"}
         return {"fault": f"The migration failed: {cause}. So {'. '.join(lines)}"}
 
     def _rotated_passwords(self) -> list[str]:
@@ -434,6 +439,7 @@ class Migration:
             yield
         except RaftError as exc:
             self._record.fault = str(exc)
+            self._record.symptoms = [list(symptom) for symptom in (*exc.symptoms, *symptoms.of_connections(exc))]
             self._advance(record.BACK[self._record.stage])
 
     def _require_stopped(self, inputs: RunInputs, advice: str) -> None:

@@ -10,9 +10,10 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.st
 def test_a_refusal_names_no_option_of_the_converter() -> None:
     report = {
         "left_behind": [{"name": "identity", "accepted": True}, {"name": "transit/", "accepted": False}],
+        "consents": ["any words"],
         "refusals": [
             "a key is unknown",
-            "the move would leave behind transit/; name each with --leave-behind to accept that",
+            "any words",
         ],
     }
     assert conversion.refusal(report) == (

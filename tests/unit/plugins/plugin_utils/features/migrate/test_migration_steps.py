@@ -12,6 +12,7 @@ import types
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base import symptoms
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import record as inventories
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.findings import is_name
@@ -33,6 +34,7 @@ TRANSIT = {**PROOFS, "seal_type": "transit", "shares": {"status": "unproven", "r
 NOT_ACCEPTED = {
     "left_behind": [{"name": "aws/", "what": "no such engine", "accepted": False}],
     "refusals": ["no consent; name each with --leave-behind to accept that"],
+    "consents": ["no consent; name each with --leave-behind to accept that"],
 }
 ROLE = Item("role", "db/static-roles/app", {"username": "1"}, exact=False, route="database/static-roles/{}")
 SCHEDULED = ROLE._replace(fields={**ROLE.fields, "rotation_schedule": "2"})
@@ -214,7 +216,7 @@ class World:
             found = {**getattr(self, module)(cluster, **options), **given}
         act()
         if found.get("failed") and not tolerate:
-            raise RaftError(found["msg"])
+            raise RaftError(found["msg"], *symptoms.of_result(found))
         return found
 
     @staticmethod
@@ -434,6 +436,16 @@ def test_a_failure_after_the_stop_puts_the_old_cluster_back(tmp_path, name, answ
     assert cause in result["fault"]
     assert ("moved" in result, world.stage) == (False, stage)
     world.assert_back()
+
+
+@pytest.mark.parametrize("name", ["new raft_snapshot restored", "new migration_target"])
+def test_the_last_error_has_the_advice_for_its_cause(tmp_path, name):
+    world = World(tmp_path)
+    world.run(STEPS[:2])
+    world.answers[name] = {"failed": True, **symptoms.as_result([symptoms.next_playbook("status")])}
+    cause = world.run(STEPS[2:])["fault"].partition("The cause: ")[2]
+    assert cause.startswith(f"{name.split()[1]} failed: ")
+    assert "status" in cause.split()[-1]
 
 
 def test_servers_are_restarted_if_the_restored_keys_need_it(tmp_path):
