@@ -108,7 +108,7 @@ def enable(leader: Client, device: Device) -> None:
     except ApiError as exc:
         message = redact_values(str(exc), device.private_values)
         errors = [redact_values(error, device.private_values) for error in exc.errors]
-        raise type(exc)(message, exc.status, exc.url, errors) from None
+        raise type(exc)(message, exc.status, exc.url, errors) from exc
 
 
 def run(module: AnsibleModule) -> dict[str, object]:

@@ -437,7 +437,7 @@ class Host:
         try:
             report = json.loads(self._server.recover_command())
         except RaftError as exc:
-            raise Refused(f"{exc}. {advice}") from None
+            raise Refused(f"{exc}. {advice}") from exc
         if (report["last_term"], report["last_index"]) != log.position:
             raise Refused(
                 f"holdfast finds the end of its log at term {report['last_term']}, index {report['last_index']}, and "

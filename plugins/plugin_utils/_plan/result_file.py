@@ -70,7 +70,7 @@ def begin(path: str) -> None:
     try:
         RunResult().write(path)
     except RaftError as exc:
-        raise RaftError(f"{exc}. Nothing was changed") from None
+        raise RaftError(f"{exc}. Nothing was changed") from exc
     if not is_collected:
         raise RaftError(
             f"{VARIABLE} needs a playbook of holdfast.raft in the first file on the command line. Nothing was changed. "

@@ -309,7 +309,7 @@ class RunInputs:
         try:
             return Schedule.parse(self.variables.value("holdfast_snapshot_schedule"))
         except RaftError as exc:
-            raise RaftError(f"Nothing was changed, because holdfast_snapshot_schedule is invalid: {exc}") from None
+            raise RaftError(f"Nothing was changed, because holdfast_snapshot_schedule is invalid: {exc}") from exc
 
     def api(self, root_token: bool = False) -> Options:
         """Return the value for holdfast_api: the servers' URLs, the CA, and the sources of the keys and the token.

@@ -138,7 +138,7 @@ def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan:
         explain = inputs.playbook.explain_error
         if not explain or step.stage in (Stage.READ, Stage.PLAN) or symptoms.RESTORED in exc.symptoms:
             raise
-        raise RaftError(explain(inputs, plan, str(exc)), symptoms.RESTORED) from None
+        raise RaftError(explain(inputs, plan, str(exc)), symptoms.RESTORED) from exc
 
 
 def advised(error: RaftError, inputs: RunInputs) -> RaftError:

@@ -146,7 +146,7 @@ def wait_until_dispensable(
     try:
         return waiter.retry(read, f"{node_id} to be dispensable", tolerate=(Refused,))
     except TimedOut as exc:
-        raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from None
+        raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from exc
 
 
 def _check_last(observed: ClusterObservation, node_id: str) -> None:
@@ -213,4 +213,4 @@ def wait_until_back(
             describe=obstacle,
         )
     except TimedOut as exc:
-        raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from None
+        raise Refused(f"{exc}; nothing more was restarted. {NEXT}") from exc

@@ -76,6 +76,6 @@ def _encryption_error(leader: Client) -> str:
         if exc.status == http.HTTPStatus.INTERNAL_SERVER_ERROR:
             return "; ".join(exc.errors)[:MAX_QUOTE] or str(exc)
         if exc.status in NOT_OFFERED:
-            raise NotPossible(str(exc)) from None
+            raise NotPossible(str(exc)) from exc
         raise
     return ""

@@ -159,7 +159,7 @@ def _refuse(module: AnsibleModule, leader: Client, snapshot: Snapshot, target: P
         compatibility.check_product(snapshot.contents, leader.url, target)
     except Refused as exc:
         consent = "Or convert it, with convert (in the playbook restore: holdfast_convert=true)"
-        raise Refused(f"{exc}. {consent}. The outcome of that: {preview}", **details) from None
+        raise Refused(f"{exc}. {consent}. The outcome of that: {preview}", **details) from exc
 
 
 def _seal(params: t.Mapping[str, t.Any], contents: SnapshotContents) -> dict[str, t.Any]:

@@ -30,7 +30,7 @@ def choose(inputs: RunInputs, wanted: str) -> str:
         note = f". Never chosen unasked: {', '.join(unnamed)}" if unnamed else ""
         raise RaftError(
             f"In {directory}, {exc}{note}. Nothing was changed. Name one in holdfast_snapshot_file"
-        ) from None
+        ) from exc
     return os.path.join(directory, name.file)
 
 

@@ -59,7 +59,7 @@ def recover(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> Rec
         try:
             return _first_plan(inputs, run_module)
         except Refused as exc:
-            raise RaftError(f"{exc}. Nothing was changed") from None
+            raise RaftError(f"{exc}. Nothing was changed") from exc
     if plan["stage"] != "recover" or inputs.check_mode:
         return kept(plan)
     try:
@@ -67,7 +67,7 @@ def recover(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> Rec
         # The first call has already checked that there is no quorum.
         return {**kept(plan), **_work(inputs, hosts, recovery.decide(hosts, "", despite_quorum=True))}
     except Refused as exc:
-        raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from None
+        raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from exc
 
 
 def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> RecoveryPlan:
