@@ -86,7 +86,6 @@
               holdfast_result_drill: "{{ _hf_drill.report }}"
             per_host: false
             aggregate: false
-            aggregate: false
           when: not ansible_check_mode
 
         - name: Show the report
