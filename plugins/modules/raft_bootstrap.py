@@ -335,8 +335,7 @@ def _claim(key_store: KeyStore, params: dict[str, t.Any], proven: bool) -> None:
     """
     if not isinstance(key_store, FileKeyStore):
         return
-    distinct_urls = dict.fromkeys([params["url"], *params["peers"]])
-    urls = [url.rstrip("/") for url in distinct_urls]
+    urls = list(dict.fromkeys([params["url"], *params["peers"]]))
     if proven or have_common_url(urls, key_store.servers()):
         key_store.claim(urls)
 

@@ -108,7 +108,7 @@ class Attempt(t.NamedTuple):
 
 def seal(module: AnsibleModule) -> dict[str, object]:
     settings = module_base.settings_of(module)
-    urls = list(dict.fromkeys(url.rstrip("/") for url in module.params["url"]))
+    urls = list(dict.fromkeys(module.params["url"]))
     # Seal in parallel: after a break-in, a slow or unreachable server must not delay sealing the others.
     attempts = for_each(urls, lambda url: _attempt(url, settings, module.check_mode))
     nodes = [attempt.node for attempt in attempts]

@@ -10,6 +10,7 @@ Ansible splits the string "n4, n5" at the comma, but keeps the space. YAML's `>`
 from __future__ import annotations
 
 import os
+import re
 import typing as t
 
 from .errors import RaftError
@@ -22,21 +23,22 @@ ALLOW_EMPTY_ELEMENTS = ("shares", "extras", "url")
 CONTENT_SUFFIXES = ("_content", "hcl", "policy")
 # the suffixes of options that name something that may already exist under exactly that name
 NAME_SUFFIXES = ("common_name", "cluster_name", "instance", "table")
+URL_OPTIONS = ("url", "cluster_url", "peers")
 
 
 def tidy(params: t.MutableMapping[str, t.Any], spec: t.Mapping[str, t.Mapping[str, t.Any]]) -> None:
     """Strip whitespace from single values and from the elements of lists. `spec` is the module's argument spec.
 
-    Raises RaftError if an element is then empty.
+    A URL also loses its final slash. Raises RaftError if an element is then empty.
     """
     for name, value in params.items():
         if name.endswith(COMMAND_SUFFIX):
             continue
         if isinstance(value, str) and name in spec and not _is_verbatim(name, value, spec[name]):
-            params[name] = _tidied(value)
+            params[name] = _tidied(name, value)
         if not isinstance(value, list):
             continue
-        params[name] = [_tidied(element) for element in value]
+        params[name] = [_tidied(name, element) for element in value]
         if "" in params[name] and name not in ALLOW_EMPTY_ELEMENTS:
             singular = name[:-1] if name.endswith("s") else name
             raise RaftError(f"a {singular} in {name} is empty: check that list option for a stray comma")
@@ -55,7 +57,9 @@ def _is_verbatim(name: str, value: str, option: t.Mapping[str, t.Any]) -> bool:
     return bool(option.get("type", "str") != "str")
 
 
-def _tidied(element: t.Any) -> t.Any:
+def _tidied(name: str, element: t.Any) -> t.Any:
+    if name in URL_OPTIONS and isinstance(element, str):
+        return re.sub(r"(?<=[^:/])/+$", "", element.strip())
     if not isinstance(element, str) or element == element.strip():
         return element
     element = element.strip()

@@ -68,3 +68,9 @@ def test_an_existing_path_keeps_its_whitespace(tmp_path) -> None:
     params = {"path": f"{tmp_path}/keys "}
     tidy(params, {"path": {"type": "path"}})
     assert params == {"path": f"{tmp_path}/keys "}
+
+
+def test_a_url_loses_its_final_slash() -> None:
+    params = {"url": "https://a:8200/ ", "peers": ["https://b/vault//", "https://"], "path": "a/"}
+    tidy(params, {name: {} for name in params})
+    assert params == {"url": "https://a:8200", "peers": ["https://b/vault", "https://"], "path": "a/"}
