@@ -11,7 +11,8 @@ module: raft_join
 short_description: Join a server to a Raft cluster
 version_added: 0.1.0
 description:
-  - Joins the server at O(url) to the cluster at O(leader_api_addr), and waits until it is a member.
+  - Joins the server at O(url) to the cluster at O(leader_api_addr). With a token, it waits until the leader lists the
+    server. RV(membership) says whether that was confirmed.
   - With a Shamir seal, a join has two phases, the join request and the unseal. With O(shares_file), O(shares) or
     O(shares_command), this task does both.
   - A server that has joined already is only unsealed, so the same task brings it back after a restart.
@@ -152,7 +153,10 @@ notes:
   - The module detects changes by comparing the server's state and the membership before and after, because the response
     of C(sys/storage/raft/join) does not show them.
   - If an interrupted join left a learner with this node ID that never came up, the learner is removed before the server
-    joins again.
+    joins again. An OpenBao or Vault server that was restarted before it received the data also needs an empty data
+    directory.
+  - The server needs its own C(cluster_addr), which the leader must reach. The task cannot check that beforehand.
+    OpenBao and Vault remove a member that has the same address; see RV(displaced).
 seealso:
   - module: holdfast.raft.raft_bootstrap
   - module: holdfast.raft.raft_peer
@@ -261,6 +265,27 @@ state:
       returned: with O(retry=true) and O(wait=false)
       type: bool
       sample: true
+membership:
+  description:
+    - V(confirmed) means that the leader lists the server, and that the server is unsealed. That needs a token.
+    - V(assumed) means that the task has no token or no member's address, and that nothing in the public status speaks
+      against the membership. A removed server of an idle OpenBao cluster looks like that too.
+    - V(unconfirmed) means that the server is still sealed or joining, that its cluster has no leader, or that its
+      status leaves doubt.
+  returned: success
+  type: str
+  sample: confirmed
+  version_added: 0.10.0
+displaced:
+  description:
+    - The node IDs of the members that OpenBao or Vault has removed, because this server has their C(cluster_addr). A
+      warning or the error says how to bring them back.
+    - Always empty without a token, and in check mode.
+  returned: success, and on a failure that has displaced a member
+  type: list
+  elements: str
+  sample: []
+  version_added: 0.10.0
 join_status:
   description:
     - The server's report of its join attempts. C(class) is C(no_answer), C(sealed) (also used for a cluster without a
@@ -277,15 +302,23 @@ join_status:
         class: no_answer
 """
 
+import dataclasses
+import typing as t
+
 from ansible.module_utils.basic import AnsibleModule
 
-from ..module_utils._base.errors import KeyStoreError, RaftError, TimedOut
+from ..module_utils._base.errors import KeyStoreError, RaftError
 from ..module_utils._base.masking import MaskingModule
 from ..module_utils._cluster import forecasting, module_base
-from ..module_utils._cluster.raft import join
+from ..module_utils._cluster.election import no_leader_warning
+from ..module_utils._cluster.raft import admission, join_failures, join_request
 from ..module_utils._cluster.raft.auto_join import secrets_in
+from ..module_utils._cluster.raft.join import Join, Observation
+from ..module_utils._cluster.raft.join_status import read_join_status
 from ..module_utils._cluster.session import Cluster, read_nodes
 from ..module_utils._http.client import Client, Settings
+
+State = t.Dict[str, t.Any]
 
 
 class JoinModule(MaskingModule):
@@ -300,68 +333,105 @@ class JoinModule(MaskingModule):
 
 
 def run(module: AnsibleModule) -> dict[str, object]:
-    request = join.request_of(module.params)
+    request = join_request.request_of(module.params)
     if module.check_mode:
         return _predict(module, request)
     settings = module_base.settings_of(module, extra_urls=_member_urls(module))
-    job = _prepare(module, request, settings)
+    job = _prepare(module, request, settings, module_base.shares_of(module))
 
     before = job.observe()  # This refuses a server that must not join.
+    first_state = _first_state(job, before)
     try:
-        job.join()
-        after = job.finish()
-    except TimedOut as exc:
-        if module.params["retry"]:
-            raise job.explained(exc) from None
-        raise
-    return _report(module, job, before, after)
+        after = job.perform(before)
+    except RaftError as exc:
+        error = join_failures.explain(exc, job, before, module.params["log_command"] or "")
+        if error is exc:
+            raise
+        raise error from exc
+    result = _result(job, first_state, after.state(), after)
+    if warning := _warning(module, job, after.state(), after):
+        module_base.warn(module, warning)
+    return {**result, **_report_displaced(module, before, after), **_report_attempts(module, job)}
 
 
-def _prepare(
-    module: AnsibleModule, request: dict[str, object], settings: Settings, is_predicted: bool = False
-) -> join.Join:
+def _prepare(module: AnsibleModule, request: dict[str, object], settings: Settings, shares: list[str]) -> Join:
     """Build the join from the module's options."""
     params = module.params
-    joiner = Client(params["url"], settings)
     member_urls = _member_urls(module)
     cluster = None
     if member_urls and settings.token:
         cluster = Cluster(member_urls, settings)
-    shares = [] if is_predicted else module_base.shares_of(module)
-    role = "non_voter" if params["non_voter"] else "voter"
-    return join.Join(
-        joiner=joiner,
+    return Join(
+        joiner=Client(params["url"], settings),
         node_id=params["node_id"],
         cluster=cluster,
         request=request,
         shares=shares,
-        role=role,
-        wait_for=params["wait_for"],
-        replace=params["replace"],
         waiter=module_base.waiter_of(module),
         member_urls=member_urls,
-        waits=params["wait"],
-        leaves_sealed=params["shares_file"] == "",
-        log_command=params["log_command"] or "",
-        background=params["retry"] and not params["wait"],
-        predicted=is_predicted,
+        replace=params["replace"],
         keeps_role=params["keep_role"],
+        waits=params["wait"],
+        wait_for=params["wait_for"],
     )
 
 
-def _report(
-    module: AnsibleModule, job: join.Join, before: dict[str, object], after: dict[str, object]
-) -> dict[str, object]:
-    """Return the module's result, and warn of an unconfirmed membership and of failed attempts in the background."""
-    if warning := job.warning(after):
-        module_base.warn(module, warning)
-    result = {**module_base.changes(before, after), "state": after}
-    status = job.status() if job.background else None
-    if status is not None:
-        result["join_status"] = status.as_result()
-        if status.attempts:
-            module_base.warn(module, f"{module.params['url']}: {job.describe_attempts(status)}")
-    return result
+def _first_state(job: Join, before: Observation) -> State:
+    """Return the server's state before the task, for the diff."""
+    if not job.in_background:
+        return before.state()
+    status = read_join_status(job.joiner)
+    # A server that has found its cluster no longer retries, although its join is pending until it is unsealed.
+    return {**before.state(), "joining": bool(status and status.pending) and not before.node.initialized}
+
+
+def _result(job: Join, first_state: State, state: State, observed: Observation) -> dict[str, object]:
+    """Return the result for a server that is in `state` after the task."""
+    if job.in_background:
+        state = {**state, "joining": not state["initialized"]}
+    if state["sealed"] or state["role"] == "absent" or observed.lacks_leader or observed.doubt:
+        membership = "unconfirmed"
+    elif state["role"] == "unknown" and observed.member is None:
+        membership = "unconfirmed" if job.cluster else "assumed"
+    else:
+        membership = "confirmed"
+    return {**module_base.changes(first_state, state), "state": state, "membership": membership}
+
+
+def _warning(module: AnsibleModule, job: Join, state: State, observed: Observation) -> str:
+    """Return the warning for a server that is in `state` after the task and may be no member, or ""."""
+    url = job.joiner.url
+    if state["role"] not in ("absent", "unknown") or not state["initialized"]:
+        return ""
+    if state["sealed"] and module.params["shares_file"] == "":  # The keys are left out on purpose.
+        return ""
+    if state["sealed"] and not job.shares and observed.node.seal_type == "shamir":
+        return f"{url} stays sealed, so its join is not confirmed. Give this task the unseal keys, or unseal it"
+    if observed.lacks_leader:
+        return no_leader_warning(url)
+    if observed.doubt:
+        return f"the membership of {url} is not confirmed: {observed.doubt}. With a token, the task reads the members"
+    return ""
+
+
+def _report_displaced(module: AnsibleModule, before: Observation, after: Observation) -> dict[str, object]:
+    """Warn of the members that the join has displaced, and return their node IDs."""
+    members = admission.displaced(before.view, after.view, after.node_id)
+    if after.view:
+        for member in members:
+            module_base.warn(module, admission.describe_displacement(member, after.node_id, after.view))
+    return {"displaced": [member.node_id for member in members]}
+
+
+def _report_attempts(module: AnsibleModule, job: Join) -> dict[str, object]:
+    """Warn of failed attempts in the background, and return the server's report of them."""
+    status = read_join_status(job.joiner) if job.in_background else None
+    if status is None:
+        return {}
+    if status.attempts:
+        attempts = join_failures.describe_attempts(status, module.params["log_command"] or "")
+        module_base.warn(module, f"{module.params['url']}: {attempts}")
+    return {"join_status": status.as_result()}
 
 
 def _predict(module: AnsibleModule, request: dict[str, object]) -> dict[str, object]:
@@ -378,26 +448,28 @@ def _predict(module: AnsibleModule, request: dict[str, object]) -> dict[str, obj
     cluster_waits = any(url.rstrip("/") in waiting_urls for url in cluster_urls)
     # A cluster that does not exist yet has no keys, wherever they will be stored.
     is_new = cluster_waits and not _any_initialized(member_urls, settings)
-    job = _prepare(module, request, settings, is_predicted=bool(awaited_file) or is_new)
+    lacks_keys = bool(awaited_file) or is_new
+    job = _prepare(module, request, settings, [] if lacks_keys else module_base.shares_of(module))
     if job.node_id in forecast.removed:
-        job.replace = True
+        job = dataclasses.replace(job, replace=True)
 
     is_stopped = any(node.url == job.joiner.url and not node.reachable for node in waiting_nodes)
     if is_stopped:
-        before = job.assume(forecast.after_start(job.joiner.url))
+        observed = job.assume(forecast.after_start(job.joiner.url))
+        before = observed.state()
     else:
-        before = job.observe()
-    if awaited_file and (job.node.initialized or _any_initialized(member_urls, settings)):
+        observed = job.observe()
+        before = _first_state(job, observed)
+    if awaited_file and (observed.node.initialized or _any_initialized(member_urls, settings)):
         raise KeyStoreError(f"{awaited_file} cannot be read: No such file or directory")
-    if is_stopped and job.membership_error and not cluster_waits:
-        raise RaftError(job.membership_error)
-    job.check_removal()
+    if is_stopped and observed.view_error and not cluster_waits:
+        raise RaftError(observed.view_error)
 
-    after = job.predict()
-    if not waiting_urls and (warning := job.warning(after)):
+    after = job.predict(observed, is_new_cluster=lacks_keys)
+    if not waiting_urls and (warning := _warning(module, job, after, observed)):
         module_base.warn(module, warning)
-    prediction = {**module_base.changes(before, after), "state": after}
-    if before != after:
+    prediction = {**_result(job, before, after, observed), "displaced": []}
+    if prediction["changed"]:
         group = "non_voters" if params["non_voter"] else "voters"
         new_member = {group: [job.node_id]}
         prediction.update(forecasting.predict(module, opened=[params["url"]], **new_member))
@@ -419,8 +491,8 @@ def _any_initialized(urls: list[str], settings: Settings) -> bool:
 
 
 def main() -> None:
-    file_options = {f"{name}_file": {"type": "path", "no_log": False} for name in join.PEM}
-    text_or_file = [(name, f"{name}_file") for name in join.PEM]
+    file_options = {f"{name}_file": {"type": "path", "no_log": False} for name in join_request.PEM}
+    text_or_file = [(name, f"{name}_file") for name in join_request.PEM]
     options: module_base.Spec = {
         **module_base.connection(many=False),
         **module_base.shares(),

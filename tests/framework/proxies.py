@@ -68,12 +68,44 @@ class _Handler(socketserver.StreamRequestHandler):
                 self.wfile.write(failure)
                 return
             self.wfile.write(success)
-            peers = {self.connection: target, target: self.connection}
-            while True:
-                source = select.select(peers, [], [])[0][0]
-                if not (data := source.recv(1 << 16)):
-                    return
-                peers[source].sendall(data)
+            _connect(self.connection, target)
+
+
+def _connect(first: socket.socket, second: socket.socket) -> None:
+    """Pass data in both directions until one side closes."""
+    peers = {first: second, second: first}
+    while True:
+        source = select.select(peers, [], [])[0][0]
+        if not (data := source.recv(1 << 16)):
+            return
+        peers[source].sendall(data)
+
+
+class PortForwarder(socketserver.ThreadingTCPServer):
+    """A port of 127.0.0.1 that refuses connections until `open` is called, and then leads to the port `target`."""
+
+    daemon_threads = True
+
+    def __init__(self, target: int) -> None:
+        super().__init__(("127.0.0.1", 0), socketserver.BaseRequestHandler, bind_and_activate=False)
+        self.server_bind()
+        self.target = target
+        self.address = f"127.0.0.1:{self.server_address[1]}"
+        self.is_open = False
+
+    def open(self) -> None:
+        self.server_activate()
+        self.is_open = True
+        threading.Thread(target=self.serve_forever, args=(0.2,), daemon=True).start()
+
+    def finish_request(self, request: socket.socket, _client_address: object) -> None:
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", self.target)) as target:
+            _connect(request, target)
+
+    def __exit__(self, *_exc: object) -> None:
+        if self.is_open:
+            self.shutdown()
+        self.server_close()
 
 
 def socks_reply(status: int) -> bytes:

@@ -55,6 +55,12 @@ class Servers(contextlib.ExitStack):
         self.processes[name] = process.start()
         self.empty.add(name)
 
+    def announce(self, name: str, address: str = "") -> None:
+        """Restart a server with another `cluster_addr`, by default the one at which it listens."""
+        process = self.processes[name]
+        process.configuration["cluster_addr"] = f"https://{address or process.cluster_address}"
+        self.inflict("restart", [name])
+
     def inflict(self, fault: str, names: t.Collection[str]) -> None:
         """Kill the servers. Start them again after a `restart` or a `wipe`."""
         for name in names:

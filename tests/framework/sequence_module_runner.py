@@ -16,13 +16,14 @@ from ansible.module_utils.common.warnings import warn
 from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_join, raft_peer, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from framework.oracle import LATEST, Model, Oracle
+from framework.proxies import PortForwarder
 from framework.sequence_module_cluster import PATIENCE, Servers
-from framework.sequence_module_steps import ABSENT, NAMES, NON_VOTER, PEER_ROLES, VOTER, Step
+from framework.sequence_module_steps import ABSENT, NAMES, NON_VOTER, PEER_ROLES, VOTER, WRONG_ADDRESSES, Step
 from framework.single_server import HOLDFAST, SingleServer
 from framework.waiting import until
 
 FUTILE_WAIT = 4  # The `wait_timeout` of a task that waits for what cannot happen, such as an election.
-PREDICTED = ("failed", "changed", "state", "members")
+PREDICTED = ("failed", "changed", "state", "members", "membership")
 # These warnings describe the effect of the change that the user asked for, so a healthy cluster gets them too.
 EFFECTS = re.compile("An even number adds no failure tolerance|the restore undoes changes of transit keys")
 Result = dict[str, t.Any]
@@ -85,6 +86,12 @@ class ModuleSequence:
         if step.action == "join_foreign":
             self.join_foreign(step)
             return
+        if step.action == "join_copied":
+            self.join_copied(step.target, step.victims[0])
+            return
+        if step.action in WRONG_ADDRESSES:
+            self.join_unreachable(step)
+            return
         if step.action == "join_new":
             self.servers.add(step.target)
         self.servers.inflict(step.fault, step.victims)
@@ -142,8 +149,10 @@ class ModuleSequence:
             options["wait_timeout"] = FUTILE_WAIT
             result = self.call(raft_join, options, may_warn=True, predicted=("failed", "changed"))
             assert result["warnings"], "the task has not said that the membership is unconfirmed"
+            assert result["membership"] == "unconfirmed"
             return
-        self.call(raft_join, options)
+        result = self.call(raft_join, options)
+        assert result["membership"] == ("confirmed" if "token_file" in options else "assumed")
         servers.roles.setdefault(name, VOTER)
         servers.empty.discard(name)
         until(lambda: name in servers.members(), lambda: f"{name} has not become a member", PATIENCE)
@@ -196,6 +205,74 @@ class ModuleSequence:
             options = self.join_options(step.target, foreign.url, step.has_token)
             result = self.call(raft_join, options, may_fail=True)
         assert result["failed"], "a server of another cluster is `ok`"
+
+    def join_unreachable(self, step: Step) -> None:
+        """Join a server that the leader cannot reach. Then open the port or correct the address, as the errors say."""
+        servers = self.servers
+        name = step.target
+        servers.add(name)
+        port = servers.enter_context(PortForwarder(servers.processes[name].port + 1))
+        servers.announce(name, port.address)
+        options = self.join_options(name, servers.url(name), step.has_token)
+        is_joined = servers.program == HOLDFAST  # It also uses the connection that it opens itself.
+        if is_joined:
+            self.join(name, step.has_token)
+        else:
+            for _attempt in range(2):
+                error = self.failing_join(options)
+                assert (port.address if step.has_token else "cluster_addr") in error
+
+        if step.action == "join_blocked":
+            port.open()
+        else:
+            servers.announce(name)
+            if is_joined:
+                return
+            assert "move its data directory away" in self.failing_join(options)
+            servers.inflict("wipe", [name])
+        self.join_after_repair(name)
+
+    def join_copied(self, name: str, member: str) -> None:
+        """Join a server with the cluster address of a member. If that displaces the member, bring it back."""
+        servers = self.servers
+        servers.add(name)
+        address = servers.processes[member].cluster_address
+        servers.announce(name, address)
+        result = run_once(raft_join, self.futile(self.join_options(name, servers.url(name), has_token=True)))
+        assert result["failed"], "a server with the address of a running member is `ok`"
+        assert address in result["msg"] or "cluster_addr" in result["msg"]
+
+        servers.processes[name].stop()
+        displaced = result.get("displaced", [])
+        if displaced:
+            assert f" {member}, because {name} has joined with its cluster address" in result["msg"]
+            servers.inflict("wipe", displaced)
+            removal = {"url": servers.urls(), "node_ids": [name], "state": ABSENT, **self.token}
+            assert not run_once(raft_peer, removal)["failed"]
+        assert set(servers.roles) - set(servers.members()) == set(displaced)
+        servers.announce(name)
+        servers.inflict("wipe", [name])
+        for returning in [*displaced, name]:
+            self.join_after_repair(returning)
+
+    def futile(self, options: dict[str, t.Any]) -> dict[str, t.Any]:
+        return {**options, "wait_timeout": 2 * FUTILE_WAIT}  # The leader must have time to admit the server.
+
+    def failing_join(self, options: dict[str, t.Any]) -> str:
+        """Run a join that cannot succeed, and return its error, which must not blame the keys."""
+        result = run_once(raft_join, self.futile(options))
+        assert result["failed"], "a server without data is `ok`"
+        assert "refused the unseal keys" not in result["msg"]
+        return result["msg"]
+
+    def join_after_repair(self, name: str) -> None:
+        """Join without `replace`. There is no dry run, because the server may finish its join at any moment."""
+        servers = self.servers
+        result = run_once(raft_join, self.join_options(name, servers.url(name), has_token=True))
+        assert not result["failed"], result["msg"]
+        assert (result["membership"], result["warnings"]) == ("confirmed", [])
+        servers.roles.setdefault(name, VOTER)
+        servers.empty.discard(name)
 
     def change_role(self, name: str, role: str) -> None:
         """Call raft_peer. It may refuse only for the sake of the quorum, and must then succeed after the repair."""

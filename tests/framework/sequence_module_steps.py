@@ -9,6 +9,9 @@ import typing as t
 GATE_SEEDS = range(20)
 LENGTH = 4
 NAMES = ("n1", "n2", "n3", "n4", "n5")
+LAST_NAME = "n6"
+# The new server has a closed cluster port, an unused cluster address, or that of the step's victim.
+WRONG_ADDRESSES = ("join_blocked", "join_misaddressed", "join_copied")
 VOTER, NON_VOTER, ABSENT = "voter", "non_voter", "absent"
 PEER_ROLES = {"remove": ABSENT, "demote": NON_VOTER, "promote": VOTER}
 # How likely an action is where it is possible. The others have the weight 1.
@@ -36,7 +39,7 @@ class Step(t.NamedTuple):
 
 
 def draw(seed: int, is_vault: bool) -> tuple[Setup, list[Step]]:
-    """Return a cluster, and LENGTH steps that follow its first play. Vault has no non-voters and no `ha_storage`."""
+    """Return a cluster, and the steps that follow its first play. Vault has no non-voters and no `ha_storage`."""
     generator = random.Random(seed)
     setup = Setup(
         size=generator.choice([1, 2, 3, 3, 3, 4, 5]),
@@ -64,6 +67,10 @@ def draw(seed: int, is_vault: bool) -> tuple[Setup, list[Step]]:
         elif action in ("join_new", "join_removed"):
             roles[target] = VOTER
             removed = [name for name in removed if name != target]
+    if seed % 4 != 1:  # These steps wait for timeouts, so some seeds do without them.
+        action = WRONG_ADDRESSES[seed // 2 % len(WRONG_ADDRESSES)]
+        has_token = action == "join_copied" or generator.random() < 0.7
+        steps.append(Step(action, LAST_NAME, victims=(generator.choice(list(roles)),), has_token=has_token))
     return setup, steps
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import os
 import pathlib
+import re
 import typing as t
 
 import pytest
@@ -14,10 +15,12 @@ if not os.environ.get("BAO_BIN"):
         "no BAO_BIN names the program of an OpenBao or a Vault: no cluster of it is built", allow_module_level=True
     )
 
+from framework.broken_clusters import Operator
 from framework.processes import FAST
+from framework.products import IS_VAULT
 
 from tools.live_server import release
-from tools.local_cluster import LocalCluster
+from tools.local_cluster import ROOT, LocalCluster
 
 
 @pytest.fixture
@@ -51,6 +54,36 @@ def test_lifecycle_from_a_release_file_to_removal(cluster: LocalCluster) -> None
     cluster.archive = ""
     cluster.clean()
     assert not (cluster.state / "cluster").exists()
+
+
+@pytest.mark.gate
+@pytest.mark.parametrize("seal", ["shamir"] if IS_VAULT else ["shamir", "static"])
+def test_the_way_out_of_a_wrong_cluster_address_works(cluster: LocalCluster, seal: str) -> None:
+    if seal == "static":
+        cluster.variables["holdfast_seal"] = {"static": {}}
+    cluster.variables["holdfast_node_id"] = "{{ inventory_hostname }} of the test"
+    cluster.play("build")
+
+    right = cluster.variables.copy()
+    wrong_address = f"127.0.0.2:{cluster.base + 31}"
+    address = "{{ 'https://WRONG' if inventory_hostname == 'n4' else '' }}".replace("WRONG", wrong_address)
+    listening = "{{ '127.0.0.1:PORT' if inventory_hostname == 'n4' else '' }}".replace("PORT", str(cluster.base + 31))
+    cluster.variables.update(holdfast_node_cluster_addr=address, holdfast_node_cluster_listen_address=listening)
+    cluster.variables["holdfast_wait_timeout"] = 20
+    cluster.use_hosts("n1", "n2", "n3", "n4")
+    cause = f"has not received the data: the leader tries it at its cluster address {wrong_address}"
+    assert cause in " ".join(cluster.play("grow", fails=True).output.split())
+
+    cluster.variables = right
+    operator = Operator(lambda: cluster.command("status"), cluster.environment, ROOT)
+    report = operator.finds(cause)
+    assert "holdfast_remove=n4" in report.commands[0]
+    error = " ".join(cluster.play("grow", fails=True).output.split())
+    assert cause in error
+    assert re.search(r"shrink\S* -e holdfast_remove=n4.* && .*grow", error)
+    assert "rekey" not in error
+    operator.follows(report)
+    assert list(cluster.members().values()) == [True] * 4
 
 
 @pytest.mark.gate

@@ -23,7 +23,17 @@ Rejection = t.Literal[
     "client_unknown",  # The server does not trust the client's certificate. Go also says that of an expired CA.
     "client_required",
 ]
-Kind = t.Literal["denied", "timed_out", "server_fault", "has_keys", "restored", "advised", "override", "next_playbook"]
+Kind = t.Literal[
+    "denied",
+    "timed_out",
+    "server_fault",
+    "stays_sealed",
+    "has_keys",
+    "restored",
+    "advised",
+    "override",
+    "next_playbook",
+]
 
 
 class Symptom(t.NamedTuple):
@@ -36,6 +46,7 @@ class Symptom(t.NamedTuple):
 DENIED = Symptom("denied")  # A server has denied a request with the run's token.
 TIMED_OUT = Symptom("timed_out")
 SERVER_FAULT = Symptom("server_fault")  # Only a server's log has the cause.
+STAYS_SEALED = Symptom("stays_sealed")  # A server that was given its keys, or needs none, is still sealed.
 HAS_KEYS = Symptom("has_keys")  # No server is initialised, but the controller has the keys of a cluster.
 RESTORED = Symptom("restored")  # The message says that the data is restored.
 ADVISED = Symptom("advised")  # The message has all its advice.

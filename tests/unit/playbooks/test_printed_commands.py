@@ -12,7 +12,7 @@ from ansible.cli.playbook import PlaybookCLI
 from ansible.parsing.splitter import parse_kv
 from framework import ROOT
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.join import taken
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.join_checks import taken
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import lost_host

@@ -326,6 +326,10 @@ def test_a_task_passes_the_optional_settings_that_protect_the_cluster(file, work
     assert [name for name in settings.split() if not values.get(name)] == []
 
 
+def test_no_playbook_lets_an_empty_server_replace_a_voter():
+    assert "replace" not in module(task("tasks/join", "raft_join"))[1]
+
+
 def test_a_new_seal_key_is_protected_like_the_key_file():
     template = module(task("build", "on_controller seal_key"))[1]["seal_key"]["like"]
     assert evaluate(template, planned(api={"shares_file": "/keys.json"})) == "/keys.json"

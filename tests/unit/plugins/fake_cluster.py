@@ -50,6 +50,7 @@ class Member:
     permanent: bool = False
     healthy: bool = True
     rounds: int = 2  # Configuration reads until a learner becomes a voter.
+    last_index: int = 10
     hidden: int = 0  # Autopilot state reads until the member is listed.
 
 
@@ -156,6 +157,7 @@ class FakeNode:
         self.seal_type = "shamir"
         # How often seal-status still reports sealed after the last key, like a joining server without data.
         self.sealed_reads = 0
+        self.announces = ""  # A cluster address at which it does not listen, so that it never receives the data.
         self.loses_non_voter = True  # OpenBao does this with a Shamir seal.
         self.rounds, self.hidden = 2, 0  # Initial values for its Member after it joins.
         self.extensions = True  # If set, the server supports promote and demote.
@@ -348,11 +350,21 @@ class FakeNode:
             if self.pending:
                 return 500, ["error decrypting challenge: cipher: message authentication failed"]
             return 400, ["unable to retrieve stored keys: invalid key: failed to decrypt keys from storage"]
+        if self.announces and not self.pending:
+            return 500, ["failed to create cipher: crypto/aes: invalid key size 0"]
         self._open()
         return 200, self.seal_status()
 
     def _open(self) -> None:
         assert self.cluster is not None
+        if self.pending:
+            for node_id, member in list(self.cluster.members.items()):
+                if member.address == (self.announces or self.address):
+                    del self.cluster.members[node_id]
+        if self.announces:
+            self.pending = False
+            self.cluster.members[self.node_id] = Member(self.announces, healthy=False, rounds=10**9, last_index=0)
+            return
         self.sealed = self.stale = False
         if self.pending:
             self.pending = False
@@ -513,7 +525,12 @@ class FakeNode:
         for member in self.cluster.members.values():
             member.hidden -= 1
         servers = {
-            i: {"id": i, "healthy": m.healthy, "last_index": 10, "node_type": "non-voter" if m.permanent else "voter"}
+            i: {
+                "id": i,
+                "healthy": m.healthy,
+                "last_index": m.last_index,
+                "node_type": "non-voter" if m.permanent else "voter",
+            }
             for i, m in self.cluster.members.items()
             if m.hidden < 0
         }

@@ -41,9 +41,10 @@ LIFTED_BY = {
 FAILED_ATTEMPTS = (
     "timed out",
     r"/(init|update|join|snapshot|demote) answered \d+",
-    r"\.snapshot-\w+ is not a complete snapshot",
+    "arrived damaged or incomplete",
     "No space left on device.; nothing was changed",
     "no leader reached to confirm the join",
+    "has not received the data|was restarted before it received the data",
     r"the upload to \S+ ended early",
     "could not be switched to its new configuration",
 )

@@ -4,9 +4,9 @@
 from __future__ import annotations
 
 import pytest
-from framework.sequence_module_steps import GATE_SEEDS, draw
+from framework.sequence_module_steps import GATE_SEEDS, WRONG_ADDRESSES, draw
 
-JOINS = {"join_new", "join_wiped", "join_removed", "join_foreign"}
+JOINS = {"join_new", "join_wiped", "join_removed", "join_foreign", *WRONG_ADDRESSES}
 
 
 @pytest.mark.parametrize("is_vault", [False, True])

@@ -11,10 +11,11 @@ import typing as t
 from ..._base import progress, server_texts
 from ..._base.errors import ApiError, KeyStoreError, RaftError, SharesRefused, Unreachable
 from ..._base.products import HOLDFAST
-from ..._base.symptoms import SERVER_FAULT
+from ..._base.symptoms import SERVER_FAULT, STAYS_SEALED
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import Node
+from ..raft import admission
 from ..session import check_not_removed, read_node
 from ..workers import within
 from .key_parser import share_bytes
@@ -25,6 +26,15 @@ MISSED_REKEY = (
     "If this server was sealed or stopped during a rekey, it needs the keys from before that, and one more restart "
     "once it has caught up. The playbooks look for those keys in holdfast_old_keys_dir; see docs/operate/rekey.md"
 )
+
+
+class NoData(ApiError):
+    """A server cannot use its unseal keys, because it still waits for the data of its join."""
+
+    def __init__(self, url: str, error: ApiError) -> None:
+        message = f"{admission.describe_missing_data(url)}. {admission.MISSING_DATA_REMEDY}"
+        super().__init__(message, error.status, error.url, error.errors)
+        self.own_symptoms.append(STAYS_SEALED)
 
 
 def opens_by_restart(node: Node) -> bool:
@@ -129,6 +139,8 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
 def _unseal_error(url: str, error: ApiError) -> RaftError:
     """Return an error that says whether the keys or the server caused an unseal request to fail."""
     reason = "; ".join(error.errors) or error.status
+    if error.says(admission.NO_STORED_KEYS):
+        return NoData(url, error)
     if error.says(*server_texts.WRONG_UNSEAL_KEY):
         message = f"{url} refused the unseal keys: {reason}; check that they are the unseal keys of this cluster"
         return SharesRefused(message, status=error.status, url=error.url)
@@ -136,6 +148,8 @@ def _unseal_error(url: str, error: ApiError) -> RaftError:
         f"{url} accepted the unseal keys but could not be unsealed: {reason}; look at the log of that server, "
         "remove the cause, and run again"
     )
+    if error.says(server_texts.ALREADY_BOOTSTRAPPED):
+        message = f"{admission.describe_restart(url)} ({reason})"
     failure = ApiError(message, error.status, error.url, error.errors)
-    failure.own_symptoms.append(SERVER_FAULT)  # Its status may be below 500.
+    failure.own_symptoms += [SERVER_FAULT, STAYS_SEALED]  # Its status may be below 500.
     return failure

@@ -11,7 +11,7 @@ import typing as t
 
 from ..._base.errors import Refused
 from ..._cluster.models import NON_VOTER, VOTER, Node, Server
-from ..._cluster.raft.join import taken
+from ..._cluster.raft.join_checks import taken
 from ..._cluster.raft.planner import check_restart, plan
 from ..._cluster.raft.restart_check import ClusterObservation, name_of
 from .work import UNCHANGED, Host, Work

@@ -12,6 +12,7 @@ import typing as t
 from ..._base import server_texts
 from ..._base.products import KINDS
 from ..._base.text import utc_time
+from ..._cluster.raft import admission
 from ..._host.log import EXIT_LINES, MAX_QUOTE
 from ..._http.proxy import connect
 from . import certificate_names, remedies
@@ -391,7 +392,12 @@ def sealed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     if not node.reachable or not node.initialized or not node.sealed:
         return None
     if node.seal_type == "shamir" or node.migrates:
-        return Diagnosis(server.name, f"{server.label} is sealed", "Unseal it", remedies.unseal(evidence))
+        remedy = "Unseal it"
+        if server.member and server.member.last_index == 0 and admission.lacks_data(node, server.member):
+            remedy += (
+                f". If it has just joined, check that the leader reaches its cluster address {server.member.address}"
+            )
+        return Diagnosis(server.name, f"{server.label} is sealed", remedy, remedies.unseal(evidence))
     reason = server.report.seal_error or node.seal_warning
     reason = reason or server.report.logged(*server_texts.UNSEAL_FAILED)[:MAX_QUOTE]
     failure = f"its seal {node.seal_type} has not unsealed it"

@@ -12,6 +12,7 @@ from ..._base import server_texts
 from ..._base.address import endpoint
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._cluster.models import ClusterView, Server
+from ..._cluster.raft import admission
 from ..._cluster.raft.mixed_versions import follows_without_heartbeats
 from ..._host.log import names_address
 from . import connections, remedies
@@ -65,6 +66,29 @@ def removed(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     )
 
 
+def unfinished_join(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
+    """Find a server that was admitted and never received the data. No unseal key can help it."""
+    node = server.node
+    member = server.member
+    if member is None or member.last_index is None or not admission.lacks_data(node, member):
+        return None
+    cause = admission.describe_missing_data(server.label, member)
+    commands = remedies.join_afresh(evidence, server)
+    if not node.initialized:
+        if server.report.has_data is False:
+            return None
+        remedy = "It was restarted since, and cannot finish this join. Check that address, and let it join without data"
+        return Diagnosis(server.name, cause, remedy, commands)
+    # A new leader has not heard from any sealed member either. Only a learner must have joined recently.
+    if member.permanent_non_voter is not False and node.threshold:
+        return None
+    remedy = (
+        "If that port is blocked, open it, and the server gets the data by itself. Otherwise correct its cluster_addr "
+        "or its listener, and let it join without data"
+    )
+    return Diagnosis(server.name, cause, remedy, only_if("it needs a restart, or has had one", commands))
+
+
 def empty_member(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
     """Find a member that has lost its data."""
     if not server.empty or server.member is None:
@@ -90,6 +114,9 @@ def not_joined(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         else:
             state = "is stopped and has no data"
         cause = f"{server.label} {state}"
+        if has_leader and not node.initialized and server.report.has_data:
+            cause += ", but has the Raft state of an earlier join"
+            return Diagnosis(server.name, cause, REJOIN, remedies.join_afresh(evidence, server))
         if has_leader:
             return Diagnosis(server.name, cause, "Let it join", remedies.join(evidence, server))
         remedy = "Let it join once the cluster has a leader. Run status again when the others are unsealed"

@@ -110,13 +110,13 @@ def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list
     return only_if(condition, [playbook("recover_quorum", confirm=evidence.controller.cluster_name, **variables)])
 
 
-def join(evidence: Evidence, server: ServerFacts) -> list[Command]:
-    """Return the commands that make an empty server a member, starting it if necessary."""
+def join(evidence: Evidence, server: ServerFacts, name: str = "build") -> list[Command]:
+    """Return the commands that make an empty server a member, starting it if necessary. `name` is the playbook."""
     if not server.service:
         reached = [other.name for other in _reached(evidence)]
         if evidence.has_inventory and len(reached) < len(evidence.servers):
-            return [playbook("build", limit=reached)]
-        return [playbook("build")]
+            return [playbook(name, limit=reached)]
+        return [playbook(name)]
     leader = evidence.observed.leader
     assumed_id = server.member.node_id if server.member else server.expected.node_id
     node_id = server.report.node_id or assumed_id or "NODE_ID"
@@ -156,6 +156,15 @@ def rejoin(evidence: Evidence, server: ServerFacts) -> list[Command]:
     if not server.empty:
         commands += [systemctl(server, "stop"), _move_data_aside(evidence, server)]
     return [*commands, *join(evidence, server)]
+
+
+def join_afresh(evidence: Evidence, server: ServerFacts) -> list[Command]:
+    """Return the commands that discard what a server has of an unfinished join, and let it join again."""
+    if not server.service:
+        return [playbook("shrink", remove=server.name), *join(evidence, server, "grow")]
+    # The module raft_join removes the old member, which has no vote.
+    join_command = join(evidence, server)[-1]
+    return [systemctl(server, "stop"), _move_data_aside(evidence, server), systemctl(server, "start"), join_command]
 
 
 def _move_data_aside(evidence: Evidence, server: ServerFacts) -> Command:

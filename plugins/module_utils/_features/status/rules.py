@@ -51,7 +51,7 @@ def _each(check: t.Callable[[Evidence, ServerFacts], Diagnosis | None]) -> Check
 
 _NO_DATA = ("not_initialized", "quorum_lost")
 _EXHAUSTED = ("out_of_memory", "out_of_descriptors")
-_OUTSIDE = ("other_cluster", "removed", "empty_member", "not_joined")
+_OUTSIDE = ("other_cluster", "removed", "unfinished_join", "empty_member", "not_joined")
 _FAILING = (*_OUTSIDE, "disk_full", "out_of_descriptors", "data_key_missing")
 # The rules whose findings mean that the server does not count towards the failure tolerance.
 OUT_OF_SERVICE = (
@@ -108,13 +108,14 @@ RULES = (
     Rule("quorum_lost", "problem", availability.quorum_lost, ("not_initialized",)),
     Rule("other_cluster", "problem", _each(membership.other_cluster), _NO_DATA),
     Rule("removed", "problem", _each(membership.removed), (*_NO_DATA, "other_cluster")),
-    Rule("empty_member", "problem", _each(membership.empty_member)),
+    Rule("unfinished_join", "problem", _each(membership.unfinished_join)),
+    Rule("empty_member", "problem", _each(membership.empty_member), ("unfinished_join",)),
     Rule("dead_member", "problem", membership.dead_member),
     Rule(
         "not_joined",
         "problem",
         _each(membership.not_joined),
-        (*_NO_DATA, "other_cluster", "removed", "empty_member", "certificate_rejected"),
+        (*_NO_DATA, "other_cluster", "removed", "unfinished_join", "empty_member", "certificate_rejected"),
     ),
     Rule(
         "damaged_data",
@@ -147,7 +148,10 @@ RULES = (
     ),
     Rule("data_key_missing", "problem", _each(data_key.data_key_missing), ("quorum_lost", *_OUTSIDE)),
     Rule(
-        "sealed", "problem", _each(availability.sealed), ("quorum_lost", "removed", "out_of_memory", "data_key_missing")
+        "sealed",
+        "problem",
+        _each(availability.sealed),
+        ("quorum_lost", "removed", "unfinished_join", "out_of_memory", "data_key_missing"),
     ),
     Rule(
         "no_active_server", "problem", availability.no_active_server, ("quorum_lost", "disk_full", "out_of_descriptors")

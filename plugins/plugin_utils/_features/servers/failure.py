@@ -10,9 +10,11 @@ import typing as t
 
 from ....module_utils._base import server_texts, symptoms
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.text import playbook_arguments
+from ....module_utils._features.status.finding import Finding
 from ....module_utils._features.status.rules import diagnose
 from ..._actions import lost_host
-from ..._plan import addresses
+from ..._plan import addresses, command_line
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
@@ -65,7 +67,12 @@ def fail(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleRes
     notes = rollback.restore_certificates(inputs)
     notes += _describe_lockouts(inputs, run_module, plan)
     notes += _describe_key_holders(inputs, run_module, plan)
-    notes += _describe_lost_hosts(inputs) or _describe_new_addresses(inputs)  # Each ends with a command.
+    # Each of these ends with a command.
+    notes += (
+        _describe_lost_hosts(inputs)
+        or _describe_new_addresses(inputs)
+        or _describe_unfinished_joins(inputs, run_module, plan)
+    )
     restored = [symptom for symptom in rescued_symptoms(inputs) if symptom == symptoms.RESTORED]
     raise RaftError(". ".join([message, *notes]), symptoms.ADVISED, *restored)
 
@@ -107,13 +114,35 @@ def _describe_lockouts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> 
     logs = [inputs.registered(host).host_info.get("log") or () for host in inputs.result["inspecting"]]
     if not any(server_texts.UNKNOWN_CLUSTER_KEY in line for log in logs for line in log):
         return []
+    lockouts = _findings(inputs, run_module, plan, "locked_out")
+    return [f"{finding.cause}. {finding.remedy}. The playbook status prints the commands" for finding in lockouts]
+
+
+def _describe_unfinished_joins(inputs: RunInputs, run_module: RunModule, plan: Plan) -> list[str]:
+    """Return the cause and the way out for the servers that stay sealed because they never received the data."""
+    if symptoms.STAYS_SEALED not in rescued_symptoms(inputs):
+        return []
+    findings = _findings(inputs, run_module, plan, "unfinished_join")
+    if not findings:
+        return []
+    causes = [finding.cause for finding in findings]
+    if inputs.service:
+        return [*causes, "The playbook status prints the commands"]
+    hosts = [finding.server for finding in findings]
+    leaves_one_of_many = len(hosts) > 1 and len(inputs.members) - len(hosts) == 1
+    confirmation = {"confirm": inputs.name} if leaves_one_of_many else {}
+    removal = playbook_arguments("shrink", remove=",".join(hosts), **confirmation)
+    commands = command_line.in_sequence([removal, "grow"], inputs.variables)
+    return [*causes, f"Unless opening that port is enough, correct the inventory, and join it without data: {commands}"]
+
+
+def _findings(inputs: RunInputs, run_module: RunModule, plan: Plan, rule: str) -> list[Finding]:
+    """Return what one rule of the playbook status finds now."""
     try:
         info = read_cluster(inputs, run_module, read_metrics=False)
     except RaftError:
         return []  # This must not replace the run's own error.
-    findings = diagnose(gather(inputs, info, plan, with_reports=True))
-    lockouts = [finding for finding in findings if finding.rule == "locked_out"]
-    return [f"{finding.cause}. {finding.remedy}. The playbook status prints the commands" for finding in lockouts]
+    return [finding for finding in diagnose(gather(inputs, info, plan, with_reports=True)) if finding.rule == rule]
 
 
 def with_logs(inputs: RunInputs, message: str, inspected: t.Iterable[str]) -> str:

@@ -343,8 +343,8 @@ def test_all_parameters_are_sent(
         ({"leader_api_addr": "https://a:port"}, "is not an API address"),
         ({"cluster_url": ["https://a", "ftp://b"]}, "cluster_url: 'ftp://b' is not an API address"),
         ({"url": "nonsense"}, "is not an API address"),
-        ({"node_id": ""}, "node_id must be one word"),
-        ({"node_id": "a b"}, "node_id must be one word"),
+        ({"node_id": ""}, "node_id must not be empty"),
+        ({"node_id": " "}, "node_id must not be empty"),
         (
             {"auto_join": "provider=aws secret_access_key=planted-secret tag"},
             "after secret_access_key, auto_join has a word without an equals",
@@ -526,3 +526,89 @@ def test_no_server_joins_a_leader_that_has_moved(lab, joiner, params, monkeypatc
     with pytest.raises(ModuleFailed, match=r"knows its leader n1 at .* its cluster_addr is https://moved:8201"):
         run(params)
     assert not joiner.initialized
+
+
+def failure_of(params: dict[str, t.Any]) -> dict[str, t.Any]:
+    with pytest.raises(ModuleFailed) as failure:
+        run(params)
+    return failure.value.result
+
+
+def test_a_server_that_gets_no_data_is_named_with_its_address(joiner: FakeNode, params: dict[str, t.Any]) -> None:
+    joiner.announces = "10.9.9.9:8201"
+    for _attempt in range(2):
+        message = failure_of({**params, "wait_timeout": 1})["msg"]
+        assert "the leader tries it at its cluster address 10.9.9.9:8201" in message
+        assert "unseal keys of this cluster" not in message
+
+
+def test_without_a_token_the_cluster_address_is_suspected(joiner: FakeNode, params: dict[str, t.Any]) -> None:
+    joiner.announces = "10.9.9.9:8201"
+    for _attempt in range(2):
+        assert "(cluster_addr)" in failure_of({**params, "token": None, "wait_timeout": 1})["msg"]
+
+
+@pytest.mark.parametrize("path", ["sys/unseal", "sys/storage/raft/join"], ids=["Shamir", "auto-unseal"])
+def test_a_restart_before_the_data_needs_an_empty_directory(
+    joiner: FakeNode, params: dict[str, t.Any], path: str
+) -> None:
+    joiner.responses[path] = (500, ["error bootstrapping cluster: cluster already has state"])
+    assert "move its data directory away" in failure_of(params)["msg"]
+
+
+def test_the_address_of_a_needed_voter_is_explained(joiner: FakeNode, params: dict[str, t.Any]) -> None:
+    joiner.responses["sys/unseal"] = (
+        500,
+        ["Preventing server addition that would require removal of too many servers"],
+    )
+    assert "has the cluster_addr of a member" in failure_of(params)["msg"]
+
+
+@pytest.mark.parametrize("fails", [True, False])
+def test_a_displaced_member_is_reported(lab: Lab, monkeypatch: pytest.MonkeyPatch, fails: bool) -> None:
+    cluster, joiner = lab.cluster("n1", "n2", "n3"), lab.node("n4")
+    warnings: list[str] = []
+    monkeypatch.setattr(raft_join.module_base, "warn", lambda _module, text: warnings.append(text))
+    if fails:
+        joiner.announces = cluster.members["n3"].address
+    else:
+        cluster.members["n3"].address = joiner.address
+    options = {"url": joiner.url, "node_id": "n4", "leader_api_addr": lab.nodes["n1"].url, "shares": cluster.shares}
+    params = lab.params(cluster, **options, wait_timeout=1 if fails else 15)
+    result = failure_of(params) if fails else run(params)
+    assert (result["changed"], result["displaced"]) == (True, ["n3"])
+    (message,) = [result["msg"]] if fails else warnings
+    assert "removed the voter n3, because n4 has joined with its cluster address" in message
+    assert "To bring n3 back" in message
+
+
+@pytest.mark.parametrize(
+    ("changes", "membership"), [({}, "confirmed"), ({"token": None}, "assumed"), ({"shares": None}, "unconfirmed")]
+)
+def test_only_the_leader_confirms_a_membership(
+    params: dict[str, t.Any], changes: dict[str, t.Any], membership: str
+) -> None:
+    for check in (True, False, False):
+        assert run({**params, **changes}, check)["membership"] == membership
+
+
+def test_a_sealed_leader_is_named(lab: Lab, params: dict[str, t.Any]) -> None:
+    lab.nodes["n1"].sealed = True
+    message = failure_of(params)["msg"]
+    assert f"{lab.nodes['n1'].url} is sealed, so it admits no server" in message
+    assert "proxy" not in message
+
+
+def test_a_node_id_may_have_a_space(lab: Lab, cluster: FakeCluster, params: dict[str, t.Any]) -> None:
+    run({**params, "url": lab.node("node 3").url, "node_id": "node 3"})
+    assert cluster.members["node 3"].voter
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_only_the_blocks_of_a_file_go_to_the_server(
+    joiner: FakeNode, params: dict[str, t.Any], tmp_path: pathlib.Path, encoding: str
+) -> None:
+    file = tmp_path / "both.pem"
+    file.write_text(f"{CERT}# Zürich\n{KEY}".replace("\n", "\r\n"), encoding)
+    run({**params, "leader_client_cert_file": str(file), "leader_client_key_file": str(file)})
+    assert (joiner.joins[0]["leader_client_cert"], joiner.joins[0]["leader_client_key"]) == (CERT, KEY)

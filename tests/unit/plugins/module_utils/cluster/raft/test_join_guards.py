@@ -10,7 +10,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import join, membership
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import join, join_checks, membership
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 
@@ -41,16 +41,13 @@ def examine(monkeypatch):
     def run(status, view, replace=False, shares=(), stopped=False):
         node = Node(URL, **status)
         joiner = mock.Mock(url=URL, settings=Settings())
-        monkeypatch.setattr(join, "read_node", lambda client: node if client is joiner else LEADER)
+        monkeypatch.setattr(join, "read_node", lambda _client: node)
+        monkeypatch.setattr(join_checks, "read_node", lambda _client: LEADER)
         monkeypatch.setattr(join, "informed_view", lambda *_arguments: view)
         monkeypatch.setattr(join, "wait_for_leader", lambda *_arguments: False)
         cluster = mock.Mock(settings=Settings(), member_urls={})
-        job = join.Join(joiner, "n3", cluster, {}, shares, "voter", "role", replace, Waiter(0))
-        if stopped:
-            job.assume(node)
-        else:
-            job.observe()
-        return job
+        job = join.Join(joiner, "n3", cluster, {}, shares, Waiter(0), replace=replace)
+        return job, job.assume(node) if stopped else job.observe()
 
     return run
 
@@ -111,7 +108,7 @@ def test_which_server_may_join(examine, case):
     ],
 )
 def test_a_member_of_unknown_health_is_asked_itself(examine, monkeypatch, old_status, error, error_with_replace):
-    monkeypatch.setattr(join, "read_nodes", lambda urls, _settings: [Node(url, **old_status) for url in urls])
+    monkeypatch.setattr(join_checks, "read_nodes", lambda urls, _settings: [Node(url, **old_status) for url in urls])
     for voter in (False, True):
         view = listed(voter=voter, healthy=None, at=ELSEWHERE)
         with expecting(TAKEN if voter else error):
@@ -128,13 +125,14 @@ def test_a_server_on_the_database_gets_time_to_load_its_cluster_id(monkeypatch, 
         return Node(URL, **{**ON_DATABASE, "cluster_id": cluster_id}) if client is joiner else LEADER
 
     monkeypatch.setattr(join, "read_node", read_node)
+    monkeypatch.setattr(join_checks, "read_node", read_node)
     monkeypatch.setattr(join, "informed_view", lambda *_arguments: UNLISTED)
-    job = join.Join(joiner, "n3", mock.Mock(), {}, (), "voter", "role", False, Waiter(60))
-    assert job.observe()["role"] == "absent"
+    job = join.Join(joiner, "n3", mock.Mock(), {}, (), Waiter(60))
+    assert job.observe().role == "absent"
 
 
 def test_a_load_balancer_does_not_respond_for_a_member(examine, monkeypatch):
-    monkeypatch.setattr(join, "read_nodes", lambda *_arguments: [Node(ELSEWHERE, **SERVING)])
+    monkeypatch.setattr(join_checks, "read_nodes", lambda *_arguments: [Node(ELSEWHERE, **SERVING)])
     view = listed(voter=False, healthy=None, at=ELSEWHERE).having(dataclasses.replace(VOTERS[1], api_address=ELSEWHERE))
     with expecting("may be in use"):
         examine(EMPTY, view)
@@ -160,9 +158,10 @@ def test_keys_are_counted_only_if_the_server_needs_them(examine, status, shares,
 def test_replace_does_not_override_the_quorum(examine, monkeypatch, healthy, error):
     monkeypatch.setattr(membership, "read_nodes", lambda *_arguments: [])
     view = listed().having(dataclasses.replace(VOTERS[1], healthy=healthy))
-    examine(SERVING, view, replace=True).check_removal()
-    job = examine(EMPTY, view, replace=True)
-    for action in (job.check_removal, job.join):
+    job, observed = examine(SERVING, view, replace=True)
+    job.predict(observed)
+    job, observed = examine(EMPTY, view, replace=True)
+    for action in (job.predict, job.perform):
         with expecting(error):
-            action()
+            action(observed)
     job.joiner.put.assert_not_called()

@@ -47,6 +47,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
 VAULT = {"product": "Vault", "service": "vault"}
 BEHIND = {"member": {"behind": True, "healthy": False}}
 NON_VOTER = {"member": {"voter": False, "permanent_non_voter": True}}
+ADMITTED = {**DEAD, "voter": False, "permanent_non_voter": False, "last_index": 0}
 NO_JOB = {"report": {"snapshot_job_fault": "its host has no active timer"}}
 STALE = {"probe": {"client_error": "it lacks the mount a/", "is_stale": True}}
 NO_LOGIN = {**LOST, "node": {**DOWN, "error": "the SSH login has failed", "port_state": "route_failed"}}
@@ -448,6 +449,31 @@ CASES = {
         [f"{LEAVE}   # only if it belongs", *REJOIN[1:]],
     ),
     "came back empty": ({"n3": EMPTY}, ["empty_member n3"], [LEAVE, "build"]),
+    "admitted without data": (
+        {"n3": {"node": {**SEALED["node"], "threshold": 3}, "member": ADMITTED}},
+        ["unfinished_join n3"],
+        ["shrink -e holdfast_remove=n3   # only if it needs a restart", "grow"],
+    ),
+    "a non-voter with auto-unseal that was admitted without data": (
+        {"n3": {"node": {**AUTO_SEALED["node"], "threshold": 0}, "member": {**ADMITTED, **NON_VOTER["member"]}}},
+        ["unfinished_join n3"],
+        ["shrink -e holdfast_remove=n3", "grow"],
+    ),
+    "a sealed non-voter that a new leader has not heard from": (
+        {"n3": {"node": {**SEALED["node"], "threshold": 3}, "member": {**ADMITTED, **NON_VOTER["member"]}}},
+        ["sealed n3", "two_voters "],
+        ["unseal"],
+    ),
+    "restarted before it had the data": (
+        {**VAULT, "n3": {**EMPTY, "member": ADMITTED}},
+        ["unfinished_join n3"],
+        ["systemctl stop vault", MOVE, "systemctl start vault", "ansible localhost -m holdfast.raft.raft_join"],
+    ),
+    "removed before it had the data": (
+        {"n3": {**EMPTY, "member": None, "report": {"has_data": True}}},
+        ["not_joined n3"],
+        ["shrink -e holdfast_remove=n3", "grow"],
+    ),
     "stopped and empty": (
         {**VAULT, "n3": WIPED},
         ["empty_member n3"],

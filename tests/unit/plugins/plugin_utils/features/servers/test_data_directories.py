@@ -28,12 +28,15 @@ NO_RESTART = {"holdfast_restart": False}
         ("build", [KEPT, RETRIES], {}, "^n2: no data"),
         ("build", [KEPT, STOPPED, KEPT], KEYS, ""),
         ("build", [KEPT, STOPPED, STOPPED], KEYS, "^n2: no data. The same applies to n3"),
+        ("build", [KEPT, STOPPED], KEYS, "^n2: no data"),
+        ("build", [KEPT, KEPT, STOPPED, STOPPED], KEYS, "^n3: no data. The same applies to n4"),
+        ("build", [KEPT, KEPT, KEPT, STOPPED], KEYS, ""),
         ("build", [STOPPED], KEYS, "^n1: no data"),
         pytest.param("build", [STOPPED] * 3, {}, "", id="a new cluster"),
     ],
 )
 def test_a_server_starts_empty_only_if_it_can_join_again(playbook, hosts, variables, error):
-    run = run_inputs(playbook, hosts=dict(zip(["n1", "n2", "n3"], hosts)), **variables)
+    run = run_inputs(playbook, hosts=dict(zip(["n1", "n2", "n3", "n4"], hosts)), **variables)
     servers = Servers(raft_preflight=JUDGED)
     if error:
         with pytest.raises(RaftError, match=error):
