@@ -72,16 +72,17 @@ def test_the_way_out_of_a_wrong_cluster_address_works(cluster: LocalCluster, sea
     cluster.variables["holdfast_wait_timeout"] = 20
     cluster.use_hosts("n1", "n2", "n3", "n4")
     cause = f"has not received the data: the leader tries it at its cluster address {wrong_address}"
-    assert cause in " ".join(cluster.play("grow", fails=True).output.split())
+    for _attempt in range(2):
+        error = " ".join(cluster.play("grow", fails=True).output.split())
+        assert cause in error
+        assert re.search(r"shrink\S* -e holdfast_remove=n4.* && .*grow", error), error
+        assert "rekey" not in error
 
     cluster.variables = right
     operator = Operator(lambda: cluster.command("status"), cluster.environment, ROOT)
     report = operator.finds(cause)
     assert "holdfast_remove=n4" in report.commands[0]
-    error = " ".join(cluster.play("grow", fails=True).output.split())
-    assert cause in error
-    assert re.search(r"shrink\S* -e holdfast_remove=n4.* && .*grow", error)
-    assert "rekey" not in error
+    assert "holdfast_remove=n4" in cluster.play("grow", fails=True).output
     operator.follows(report)
     assert list(cluster.members().values()) == [True] * 4
 

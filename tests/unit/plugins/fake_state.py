@@ -26,7 +26,7 @@ NAMES = {
     "openbao": (
         "core/root-key",
         "core/shamir-kek",
-        "core/versions/2.6.2",
+        "core/versions/2.0.0-HEAD",
         "core/wrapping/jwtkey",
         "core/mounts/1c92b200",
         "core/lock",

@@ -7,7 +7,9 @@
 from __future__ import annotations
 
 import base64
+import contextlib
 import dataclasses
+import signal
 import typing as t
 
 from ..._base import progress, server_texts
@@ -78,6 +80,16 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
         for key in pgp_keys:
             check_key(name, key)
     return {name: params[name] for name in (*SHAMIR, *AUTOMATIC, ROOT_KEY) if params[name] is not None}
+
+
+@contextlib.contextmanager
+def _uninterrupted() -> t.Iterator[None]:
+    """Delay Ctrl-C, SIGTERM and a closed terminal until the block ends, also for the programs that it starts."""
+    previous = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM, signal.SIGHUP})
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous)
 
 
 @dataclasses.dataclass
@@ -163,13 +175,14 @@ class Bootstrap:
         unused_fields = SHAMIR if automatic else AUTOMATIC
         fields = {name: value for name, value in self.request.items() if name not in unused_fields}
         self.key_store.prepare()
-        try:
-            response = self.client.put_raw("sys/init", fields)
-            progress.record(f"initialised {self.client.url}")
-        except RaftError as exc:
-            self._handle_init_error(exc)
-            raise
-        self.key_store.keep(response)
+        with _uninterrupted():  # The response has the only copy of the keys.
+            try:
+                response = self.client.put_raw("sys/init", fields)
+                progress.record(f"initialised {self.client.url}")
+            except RaftError as exc:
+                self._handle_init_error(exc)
+                raise
+            self.key_store.keep(response)
         progress.record("stored its keys")
         self.kept = response
         self.formed = True

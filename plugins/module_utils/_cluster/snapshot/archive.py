@@ -25,6 +25,7 @@ from shlex import quote
 from ..._base.errors import ArchiveError
 
 MEMBERS = ("meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed")
+TEMPORARY_PREFIX = ".snapshot-"
 SMALL = 8192
 CHUNK = 1 << 18
 GZIP = b"\x1f\x8b"
@@ -83,7 +84,10 @@ def check(path: str, on_state: t.Callable[[bytes], None] | None = None) -> Archi
             while stream.read(CHUNK):
                 pass  # gzip verifies its length and checksum only at the end
     except (EOFError, OSError, tarfile.TarError, zlib.error) as exc:
-        message = _repacked(path) or f"{path} is not a complete snapshot: {exc}; use another copy or snapshot"
+        advice = "use another copy or snapshot"
+        if not hashes and isinstance(exc, (gzip.BadGzipFile, tarfile.TarError)):  # Not even its start is readable.
+            advice = f"if it is encrypted, decrypt it first. Otherwise {advice}"
+        message = _repacked(path) or f"{path} is not a complete snapshot: {exc}; {advice}"
         raise ArchiveError(message) from exc
     present = [name for name, content in contents.items() if content or name == "state.bin"]
     missing = [name for name in MEMBERS if name not in present]
@@ -131,7 +135,8 @@ def as_saved(path: str) -> t.Iterator[str]:
 def temporary_copy(path: str) -> t.IO[bytes]:
     """Open an empty temporary file for a copy of `path`, in the same directory if that is writable."""
     directory = os.path.dirname(os.path.abspath(path))
-    return tempfile.NamedTemporaryFile(prefix=".snapshot-", dir=directory if os.access(directory, os.W_OK) else None)
+    is_writable = os.access(directory, os.W_OK)
+    return tempfile.NamedTemporaryFile(prefix=TEMPORARY_PREFIX, dir=directory if is_writable else None)
 
 
 def _copied(path: str, stack: contextlib.ExitStack) -> str:

@@ -9,8 +9,9 @@ from __future__ import annotations
 import contextlib
 
 from ..._base.errors import ApiError, Refused, Unreachable
-from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
+from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product, version_numbers
 from ..._http.client import Client
+from ..models import Node
 from ..seal.unseal import SHAMIR
 from ..session import Cluster
 from .metadata import SnapshotContents
@@ -90,6 +91,19 @@ def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> Non
             "passwords, in the real databases and clouds. Nothing was sent. If the original cluster is gone, or these "
             "servers can reach neither it nor those systems, set take_over (in the playbook: holdfast_take_over=true)"
         )
+
+
+def version_warning(contents: SnapshotContents, server: Node) -> str:
+    """Return a warning if a newer version of the server's product has written the snapshot's data, or ""."""
+    if contents.product is None or contents.product.name != server.product or not server.version:
+        return ""
+    newest = max(contents.versions, key=version_numbers, default="")
+    if version_numbers(newest) <= version_numbers(server.version):
+        return ""
+    return (
+        f"{contents.path} has data that {server.product} {newest} has written, and {server.url} runs "
+        f"{server.version}. An older version may misread it. Upgrade the servers to {newest} or later"
+    )
 
 
 def _named(seal_type: str) -> str:

@@ -47,7 +47,8 @@ MAX_RECORD = 64 << 20
 # Only Vault, and the first versions of OpenBao, keep a mount table in one record.
 WHOLE_TABLES = (b"core/mounts", b"core/local-mounts", b"core/auth", b"core/local-auth")
 # OpenBao and Vault write these at their first start, and holdfast never does.
-NOT_HOLDFAST = (b"core/versions/", b"core/wrapping/jwtkey", b"core/master")
+VERSIONS = b"core/versions/"
+NOT_HOLDFAST = (VERSIONS, b"core/wrapping/jwtkey", b"core/master")
 
 
 class SnapshotContents:
@@ -122,6 +123,12 @@ class SnapshotContents:
     def has_leader_lock(self) -> bool:
         """Return whether the state names the server that was its cluster's leader."""
         return LEADER_LOCK in self._names
+
+    @property
+    def versions(self) -> list[str]:
+        """Return the versions of OpenBao or Vault that have led the cluster."""
+        names = [name for name in self._names if name.startswith(VERSIONS)]
+        return sorted(name[len(VERSIONS) :].decode("utf-8", "replace") for name in names)
 
     @property
     def non_voters(self) -> list[str]:

@@ -108,14 +108,25 @@ def protect(path: str, old: SnapshotContents | None, new: SnapshotContents, forc
             f"{overrides.OVERWRITE_FILE.setting})",
             overrides.OVERWRITE_FILE.symptom,
         )
-    destination = unused_path(f"{path}.replaced")
-    os.rename(path, destination)
-    progress.record(f"moved {path} to {destination}")
-    durable.sync_name(destination)
+    destination = _move_aside(path)
     warn(
         f"{path} was not recognised as a backup of this cluster, so it was moved to {destination}. If the path was a "
         "mistake, move that file back"
     )
+
+
+def keep_newer(path: str) -> None:
+    """Move a snapshot aside that is ahead of its cluster, as after a rebuild from an older one."""
+    destination = _move_aside(path)
+    warn(f"{path} had a higher Raft index than the cluster, and may hold later data, so it was moved to {destination}")
+
+
+def _move_aside(path: str) -> str:
+    destination = unused_path(f"{path}.replaced")
+    os.rename(path, destination)
+    progress.record(f"moved {path} to {destination}")
+    durable.sync_name(destination)
+    return destination
 
 
 def predict_move(path: str) -> None:

@@ -7,7 +7,10 @@
 from __future__ import annotations
 
 import contextlib
+import glob
 import os
+import stat
+import time
 import typing as t
 
 from ..._base import durable
@@ -20,6 +23,8 @@ from ..session import RAFT, Cluster, try_node
 from . import archive, overwriting
 from .metadata import SnapshotContents
 
+LEFTOVER_AGE_S = 86400
+
 
 @contextlib.contextmanager
 def temporary_file_for(path: str) -> t.Iterator[t.IO[bytes]]:
@@ -28,10 +33,21 @@ def temporary_file_for(path: str) -> t.Iterator[t.IO[bytes]]:
     It is deleted afterwards unless `publish` has renamed it.
     """
     directory = os.path.dirname(os.path.abspath(path))
+    _delete_leftovers(directory)
     with contextlib.ExitStack() as stack:
         with os_error_as(KeyStoreError, f"no file can be created in {directory}"):
-            stream = stack.enter_context(durable.temporary_file_for(path, ".snapshot-"))
+            stream = stack.enter_context(durable.temporary_file_for(path, archive.TEMPORARY_PREFIX))
         yield stream
+
+
+def _delete_leftovers(directory: str) -> None:
+    """Delete the temporary files of saves that were killed. A running save has written to its file recently."""
+    for path in glob.glob(f"{glob.escape(directory)}/{archive.TEMPORARY_PREFIX}{'[a-z0-9_]' * 8}"):
+        with contextlib.suppress(OSError):
+            status = os.lstat(path)
+            is_ours = stat.S_ISREG(status.st_mode) and status.st_uid == os.geteuid()
+            if is_ours and time.time() - status.st_mtime > LEFTOVER_AGE_S:
+                os.unlink(path)
 
 
 def publish(partial: str, path: str) -> None:
@@ -49,21 +65,36 @@ def keep(path: str) -> None:
 def save(cluster: Cluster, path: str, force: bool = False) -> tuple[bool, archive.Archive]:
     """Download a snapshot from the leader, verify it, and rename it to `path` (mode 0600).
 
-    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged.
-    `overwriting.protect` decides about any other file.
+    Returns whether the file changed, and the snapshot's metadata. A file with the same state is left unchanged, and
+    so is a newer snapshot that another task has saved meanwhile. `overwriting` decides about any other file.
     """
     old_contents = SnapshotContents(path)
     new_contents = SnapshotContents(path)
+    first_version = _version_of(path)
     with temporary_file_for(path) as partial:
         new = _download(cluster, path, partial, new_contents)
         with overwriting.locking_directory_of(path):
             old = described(path, old_contents)  # Another task may have saved it during the download.
-            if old is not None and old.state_sha256 == new.state_sha256:
+            is_ours = old_contents.origin == new_contents.origin
+            is_newer = old is not None and is_ours and old.index > new.index
+            was_saved_meanwhile = _version_of(path) != first_version
+            if old is not None and (old.state_sha256 == new.state_sha256 or (is_newer and was_saved_meanwhile)):
                 keep(path)
                 return False, old
+            if is_newer and not force:
+                overwriting.keep_newer(path)
             overwriting.protect(path, old_contents if old else None, new_contents, force)
             publish(partial.name, path)
     return True, new
+
+
+def _version_of(path: str) -> tuple[int, int] | None:
+    """Return a value that changes whenever the file is written or replaced."""
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_ino, status.st_mtime_ns
 
 
 def save_backup(cluster: Cluster, directory: str, name: str = "") -> str:
@@ -91,7 +122,14 @@ def _download(cluster: Cluster, path: str, partial: t.IO[bytes], contents: Snaps
         with _naming_a_failing_seal(leader):
             with partial:
                 leader.download(f"{RAFT}/snapshot", partial.write)
-            return archive.check(partial.name, contents.glance)
+            try:
+                return archive.check(partial.name, contents.glance)
+            except ArchiveError as exc:
+                reason = str(exc.__cause__ or exc).replace(partial.name, "it")
+                raise ArchiveError(
+                    f"the snapshot of {leader.url} arrived damaged or incomplete ({reason}), so {path} was not "
+                    "written. Check the server's log, and any proxy on the way, and save again"
+                ) from exc
 
 
 @contextlib.contextmanager

@@ -63,7 +63,8 @@ class Current(t.NamedTuple):
 
 def location(inputs: RunInputs) -> tuple[str, str]:
     """Return the directory of the controller's snapshots, and the cluster's name in theirs. It may contain a slash."""
-    return os.path.split(f"{inputs.paths.snapshots}/{inputs.name}")
+    name = os.path.expandvars(inputs.name)  # Ansible does the same to every option that is a path.
+    return os.path.split(f"{inputs.paths.snapshots}/{name}")
 
 
 def read_nodes(run_module: RunModule) -> list[NodeStatus]:

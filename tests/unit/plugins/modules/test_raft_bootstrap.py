@@ -38,6 +38,27 @@ def params(lab: Lab, node: FakeNode, tmp_path: pathlib.Path) -> dict[str, t.Any]
     return lab.params(url=node.url, shares_file=str(tmp_path / "keys" / "init.json"))
 
 
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
+def test_a_signal_waits_until_the_keys_are_stored(
+    params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch, number: signal.Signals
+) -> None:
+    send = seal_init.Client.put_raw
+
+    def interrupted(*arguments: t.Any) -> bytes:
+        response = send(*arguments)
+        signal.raise_signal(number)
+        return response
+
+    monkeypatch.setattr(seal_init.Client, "put_raw", interrupted)
+    previous = signal.signal(number, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            run(params)
+    finally:
+        signal.signal(number, previous)
+    assert json.loads(pathlib.Path(params["shares_file"]).read_text())["root_token"]
+
+
 def test_initialises_once(node: FakeNode, params: dict[str, t.Any]) -> None:
     first = run(params)
     assert first["changed"]

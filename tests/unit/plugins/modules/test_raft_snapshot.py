@@ -10,17 +10,18 @@ import pathlib
 import stat
 import time
 import typing as t
+from unittest import mock
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ArchiveError, Stalled, Unreachable
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import archive as snapshot_archive
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import completion, overwriting
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.completion import Completion
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.restore import Restore
-from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
@@ -68,10 +69,57 @@ def test_an_interrupted_download_keeps_the_old_file(lab: Lab, cluster: FakeClust
     before = path.read_bytes()
     cluster.state = b"another"
     lab.nodes["n1"].cut_download = True
-    with pytest.raises(ModuleFailed, match=r"not a complete snapshot.*; use another copy"):
+    with pytest.raises(ModuleFailed, match=r"arrived damaged or incomplete.*save again") as failure:
         run(lab.params(cluster, path=str(path)))
+    assert ".snapshot-" not in failure.value.result["msg"]
     assert path.read_bytes() == before
     assert os.listdir(path.parent) == ["a.snap"]
+
+
+def test_a_full_disk_is_not_blamed_on_the_server(lab, cluster):
+    client = completion.Client(lab.nodes["n1"].url, Settings(token=cluster.token, ca_cert=lab.params()["ca_cert"]))
+    with open("/dev/full", "wb", buffering=0) as disk, pytest.raises(OSError, match="No space left"):
+        client.download("sys/storage/raft/snapshot", disk.write)
+
+
+def test_a_stalled_download_has_no_effect(monkeypatch):
+    client = completion.Client("https://127.0.0.1:1", Settings())
+    monkeypatch.setattr(client, "_send", mock.Mock(side_effect=Stalled(client.url)))
+    with pytest.raises(Stalled, match=r"did not respond in time$"):
+        client.download("sys/storage/raft/snapshot", len)
+
+
+def test_a_save_deletes_only_old_files_of_killed_saves(lab, cluster, path):
+    for name in (".snapshot-abcd_123", ".snapshot-notes.txt", ".snapshot-running1"):
+        path.with_name(name).write_text("part")
+        if "running" not in name:
+            os.utime(path.with_name(name), (0, 0))
+    run(lab.params(cluster, path=str(path)))
+    assert sorted(os.listdir(path.parent)) == [".snapshot-notes.txt", ".snapshot-running1", "a.snap"]
+
+
+@pytest.mark.parametrize("is_saved_meanwhile", [True, False])
+def test_a_save_never_replaces_a_newer_snapshot(lab, cluster, path, monkeypatch, is_saved_meanwhile):
+    cluster.index = 315
+    run(lab.params(cluster, path=str(path)))
+    newer = path.read_bytes()
+    cluster.index, cluster.state = 313, cluster.state + record("logical/a", b"older")
+    if is_saved_meanwhile:
+        path.unlink()
+        download = completion.Client.download
+        monkeypatch.setattr(completion.Client, "download", lambda *args: (download(*args), path.write_bytes(newer)))
+    result = run(lab.params(cluster, path=str(path)))
+    assert (result["changed"], result["index"]) == ((False, 315) if is_saved_meanwhile else (True, 313))
+    assert newer in [file.read_bytes() for file in path.parent.iterdir()]
+
+
+@pytest.mark.parametrize(
+    "start", [b"age-encryption.org/v1\n", b"$ANSIBLE_VAULT;1.1;AES256\n", b"Salted__", b"\x85\x02"]
+)
+def test_an_encrypted_snapshot_is_suspected(path, start):
+    path.write_bytes(start + bytes(range(256)) * 4)
+    with pytest.raises(ModuleFailed, match="if it is encrypted, decrypt it first"):
+        run({"path": str(path), "state": "checked"})
 
 
 @pytest.mark.parametrize("layout", ["openbao", "holdfast"])
@@ -263,9 +311,10 @@ def reporting(monkeypatch: pytest.MonkeyPatch, change: t.Callable[[Node], Node])
     """Make the fake servers Vault, and let `change` alter the status that a restore reads."""
     finish, read = Completion.wait, completion.try_node
 
-    def finish_as_vault(self: Completion, leader: completion.Client) -> list[Node]:
-        job = self.job
-        job.holdfast, job.before = False, [dataclasses.replace(node, product=VAULT.name) for node in job.before]
+    def finish_as_vault(self: Completion, leader: completion.Client) -> completion.Outcome:
+        nodes = [dataclasses.replace(node, product=VAULT.name) for node in self.job.before.nodes]
+        before = dataclasses.replace(self.job.before, product=VAULT, nodes=nodes)
+        self.job = dataclasses.replace(self.job, before=before)
         monkeypatch.setattr(completion, "try_node", lambda client: change(read(client)))
         monkeypatch.setattr(
             completion,
@@ -316,9 +365,10 @@ def test_a_timeout_with_auto_unseal_says_whose_recovery_keys_are_valid(
     reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == slow, cluster_id=cluster_id))
     finish = Completion.wait
 
-    def finish_with_auto_unseal(self: Completion, leader: completion.Client) -> list[Node]:
-        job = self.job
-        job.foreign, job.other_recovery_keys, job.waiter = False, True, completion.Waiter(0.3)
+    def finish_with_auto_unseal(self: Completion, leader: completion.Client) -> completion.Outcome:
+        self.foreign = False
+        self.job = dataclasses.replace(self.job, waiter=completion.Waiter(0.3))
+        monkeypatch.setattr(Restore, "other_recovery_keys", True)
         return finish(self, leader)
 
     monkeypatch.setattr(Completion, "wait", finish_with_auto_unseal)
@@ -347,11 +397,7 @@ def test_a_leader_that_seals_itself_during_a_restore_is_named(lab, cluster, path
     leader = lab.nodes[cluster.leader].url
     reporting(monkeypatch, lambda node: dataclasses.replace(node, sealed=node.url == leader))
 
-    def expect_audit_trouble(job: Restore, *_arguments: t.Any) -> list[str]:
-        job.audit_advice = "Check the audit devices"
-        return []
-
-    monkeypatch.setattr(Restore, "examine_audit", expect_audit_trouble)
+    monkeypatch.setattr(Restore, "audit_advice", lambda _job: "Check the audit devices")
     with pytest.raises(ModuleFailed, match=f"^{leader} is sealed, probably.*restore again.*Check the audit devices"):
         run(lab.params(cluster, path=str(path), state="restored", wait_timeout=5))
 

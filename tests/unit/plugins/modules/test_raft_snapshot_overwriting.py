@@ -95,6 +95,6 @@ def test_the_file_stays_unless_a_snapshot_is_saved(lab, cluster, tmp_path, warni
     run_module(raft_snapshot.main, options, check=True)
     assert "a real run moves it aside" in warnings[0]
     lab.nodes["n1"].cut_download = True
-    with pytest.raises(ModuleFailed, match="not a complete snapshot"):
+    with pytest.raises(ModuleFailed, match="arrived damaged or incomplete"):
         run_module(raft_snapshot.main, options)
     assert [file.read_text() for file in tmp_path.iterdir()] == ["notes"]

@@ -240,6 +240,14 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
     assert ("They were left there" in left.get("kept", "")) == keeps
 
 
+def test_the_directory_for_a_name_with_a_variable_is_created(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TEAM", "/ops/a")
+    named = run_inputs("snapshot", holdfast_cluster_name="of$TEAM", holdfast_snapshot_dir="/snapshots")
+    found = snapshot.snapshot(named, Servers(raft_info={"nodes": [{"cluster_id": "12345678-90ab"}]}), {})
+    assert found["snapshot_file"].startswith("/snapshots/of/ops/a-12345678-2")
+    assert found["directories"] == ["/snapshots/of/ops"]
+
+
 def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> None:
     names = ["a-12345678-20260101T000000Z.snap", "a-12345678-20260102T000000Z.snap", "a-12345678-20260103T000000Z.snap"]
     for name in (*names, "a-87654321-20250101T000000Z.snap", "a-12345678-20250101T000000Z.dump", "mine.snap"):

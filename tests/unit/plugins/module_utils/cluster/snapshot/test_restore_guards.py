@@ -26,6 +26,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot im
     overwriting,
     restore,
 )
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.destination import Destination
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.keys import StoredKeys
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -74,7 +75,7 @@ def contents(secrets, **facts):
     return parsed
 
 
-def restores(secrets, snapshot, shares):
+def restores(secrets, snapshot, shares, before=None):
     """Yield each combination of the overrides, with a restore that has it."""
     path = secrets / "a.snap"
     path.touch()
@@ -82,8 +83,9 @@ def restores(secrets, snapshot, shares):
     keys = StoredKeys(snapshot, key_file, [str(secrets / "old"), str(secrets)])
     for values in itertools.product((False, True), repeat=len(OVERRIDES)):
         options = dict(zip(OVERRIDES, values))
-        options.update(shares=shares, waiter=Waiter(0), file=str(path), contents=snapshot, keys=keys)
-        yield set(itertools.compress(OVERRIDES, values)), restore.Restore(None, str(path), **options)
+        options.update(given_shares=shares, waiter=Waiter(0), contents=snapshot, keys=keys)
+        job = restore.Restore(None, before or Destination(Node(URL), HOLDFAST), str(path), str(path), **options)
+        yield set(itertools.compress(OVERRIDES, values)), job
 
 
 REKEYED = {"share": OTHER_SHARE}
@@ -128,16 +130,13 @@ SNAPSHOTS = {
 
 
 @pytest.fixture
-def cluster(secrets, monkeypatch):
-    """Provide a function that sets what the cluster reports, and returns its leader."""
+def cluster(secrets):
+    """Provide a function that returns what a cluster reports."""
 
     def prepare(is_readable=True, threshold=1, shares=1, **facts):
         present = contents(secrets, **facts)
         node = Node(URL, seal_type=present.seal_type, threshold=threshold, shares=shares)
-        monkeypatch.setattr(restore, "try_node", lambda _leader: node)
-        monkeypatch.setattr(restore, "product_of", lambda _leader: present.product)
-        monkeypatch.setattr(restore, "present_state", lambda _leader: present if is_readable else None)
-        return node
+        return Destination(node, present.product, present if is_readable else None)
 
     return prepare
 
@@ -145,27 +144,60 @@ def cluster(secrets, monkeypatch):
 @pytest.mark.parametrize("case", SNAPSHOTS)
 def test_which_snapshot_may_be_sent(secrets, cluster, case):
     facts, differences, shares, error, remedies = SNAPSHOTS[case]
-    leader = cluster(**facts)
-    for overrides, job in restores(secrets, contents(secrets, **{**facts, **differences}), shares):
+    before = cluster(**facts)
+    for overrides, job in restores(secrets, contents(secrets, **{**facts, **differences}), shares, before):
         is_lifted = any(remedy <= overrides for remedy in remedies)
         with expecting("" if is_lifted else error):
-            job.examine(leader)
+            job.examine()
+
+
+@pytest.mark.parametrize("origin", [b"ours", b"theirs"])
+@pytest.mark.parametrize(
+    ("key_file", "error"),
+    [
+        ("seal.key", ""),
+        ("previous.seal.key", ""),
+        ("old/a.seal.key", "previous.seal.key"),
+        ("foreign.key", "previous.seal.key"),
+    ],
+)
+def test_a_dry_run_refuses_a_seal_key_that_the_servers_lack(secrets, cluster, origin, key_file, error):
+    for _overrides, job in restores(secrets, contents(secrets, key_file=key_file, origin=origin), [SHARE], cluster()):
+        with expecting(error):
+            assert job.predict_seal_key() == []
+
+
+@pytest.mark.parametrize("origin", [b"ours", b"theirs"])
+def test_a_dry_run_says_if_it_cannot_try_the_seal(secrets, cluster, origin):
+    _overrides, job = next(restores(secrets, contents(secrets, **TRANSIT, origin=origin), [], cluster(**TRANSIT)))
+    assert bool(job.predict_seal_key()) == (origin == b"theirs")
+
+
+@pytest.mark.parametrize(
+    ("product", "version", "warns"), [(VAULT, "1.19.0", True), (VAULT, "2.0.1", False), (OPENBAO, "2.0.0", False)]
+)
+def test_data_of_a_newer_version_gets_a_warning(secrets, product, version, warns):
+    snapshot = contents(secrets, product=VAULT)
+    snapshot.feed(record("core/versions/1.9.0", b"x") + record("core/versions/2.0.1", b"x"))
+    before = Destination(Node(URL, product=product.name, version=version), product, contents(secrets))
+    _overrides, job = next(restores(secrets, snapshot, [], before))
+    assert ["Vault 2.0.1 has written" in warning for warning in job.examine()] == [True] * warns
 
 
 def test_a_cluster_that_cannot_be_read_is_not_taken_for_the_origin(secrets, cluster):
-    leader = cluster(is_readable=False, **ON_OPENBAO)
-    for overrides, job in restores(secrets, contents(secrets, **ON_OPENBAO), []):
+    before = cluster(is_readable=False, **ON_OPENBAO)
+    for overrides, job in restores(secrets, contents(secrets, **ON_OPENBAO), [], before):
         with expecting("" if "take_over" in overrides else NOT_OURS):
-            job.examine(leader)
-            assert "were not compared" in job.unproven
+            (warning,) = job.examine()
+            assert "were not compared" in warning
 
 
 @pytest.mark.parametrize("counts", [{"threshold": 2}, {"shares": 2}])
 def test_other_numbers_of_unseal_keys_need_both_overrides(secrets, cluster, counts):
-    leader = cluster(**SHAMIR, **counts)
-    for overrides, job in restores(secrets, contents(secrets, **SHAMIR), []):
+    before = cluster(**SHAMIR, **counts)
+    for overrides, job in restores(secrets, contents(secrets, **SHAMIR), [], before):
         with expecting("" if overrides >= BY_HAND else "with other unseal keys"):
-            job.examine(leader)
+            job.examine()
 
 
 @pytest.mark.parametrize(
@@ -269,7 +301,7 @@ def test_a_conversion_needs_consent_to_each_loss(secrets, cluster, monkeypatch, 
         return report
 
     monkeypatch.setattr(conversion.Converter, "of", lambda *_arguments: mock.Mock(run=convert))
-    monkeypatch.setattr(conversion, "try_node", mock.Mock(return_value=cluster()))
+    monkeypatch.setattr(conversion, "try_node", mock.Mock(return_value=cluster().leader))
     monkeypatch.setattr(raft_snapshot.module_base, "cluster_of", lambda _module: mock.Mock(urls=[]))
     monkeypatch.setattr(raft_snapshot, "product_of", lambda _leader: HOLDFAST)
     monkeypatch.setattr(raft_snapshot, "_restore", mock.Mock(return_value={}))
@@ -303,11 +335,11 @@ def test_only_check_mode_accepts_a_missing_snapshot(secrets):
 def test_a_snapshot_that_cannot_be_searched_for_losses_only_causes_a_warning(secrets, tmp_path, is_holdfast):
     backup = tmp_path / "backup.snap"
     backup.write_bytes(archive(state(secrets) + record("logical/1234/revoked/0a-01", b"x"), "ours"))
-    _overrides, job = next(restores(secrets, contents(secrets), []))  # Its file is empty.
-    job.backup_file = str(backup)
-    job.holdfast = is_holdfast
+    before = Destination(Node(URL), HOLDFAST if is_holdfast else OPENBAO)
+    _overrides, job = next(restores(secrets, contents(secrets), [], before))  # Its file is empty.
     mounts = {"sys/mounts": {"db/": {"type": "database", "uuid": "5678"}}}
-    losses = job.find_losses(mock.Mock(get=lambda path: mock.Mock(data=mounts.get(path, {}))))
+    leader = mock.Mock(get=lambda path: mock.Mock(data=mounts.get(path, {})))
+    losses = job.find_losses(leader, restore.Backups(own=str(backup)))
     (warning,) = losses.warnings
     assert f"{job.path} cannot be read" in warning
     assert ("db/" in losses.external) is not is_holdfast

@@ -77,3 +77,9 @@ def test_the_advised_values_suffice_despite_buffers(mbit_per_s, buffered, size):
     assert values["http_read_timeout"] > needed
     assert values["max_request_duration"] > max(needed, 90)
     assert values["holdfast_restore_timeout"] > 3 * needed  # one download and two uploads
+
+
+def test_the_size_limit_of_a_proxy_is_named():
+    explained = str(explain(api_error(URL, 413, []), Attempt(5 * MB, MB, 1), URL, has_time_limit=True))
+    assert "nothing was restored" in explained
+    assert "client_max_body_size" in explained
