@@ -26,6 +26,12 @@ NO_LEADER_IN_STORAGE = "unable to fetch leadership entry"  # O2.6.2 V2.0.1 H0.8.
 NO_CHALLENGE = "failed to get raft challenge"  # O2.6.2 V2.0.1 H0.8.0
 ALREADY_NON_VOTER = "already a non-voter"  # O2.6.2 V2.0.1 H0.8.0
 ALREADY_VOTER = "is not a non-voter"  # O2.6.2 H0.8.0
+# A server that still waits for the data of its join says this when it gets unseal keys.
+NO_STORED_KEYS = "invalid key size 0"  # O2.6.2 V2.0.1
+# The leader has accepted this server's answer before.
+CHALLENGE_IS_USED = "no expected answer for the server id"  # V2.0.1
+# The joining server has a member's cluster address, and the leader cannot do without that member.
+ADDRESS_OF_A_NEEDED_VOTER = "would require removal of too many servers"  # O2.6.2 V2.0.1
 ALREADY_BOOTSTRAPPED = "cluster already has state"  # O2.6.2 V2.0.1 H0.8.0
 MUST_JOIN = "form a cluster; join it"  # H0.8.0
 

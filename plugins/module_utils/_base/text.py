@@ -23,13 +23,15 @@ def aligned(rows: t.Sequence[t.Sequence[str]]) -> list[str]:
 
 def playbook_arguments(name: str, **variables: str) -> str:
     """Return a playbook's name and its quoted `-e` options. The variables are named without `holdfast_`."""
-    options = []
-    for key, value in variables.items():
-        if shlex.quote(value) == value:
-            options.append(f"holdfast_{key}={value}")
-        else:  # Ansible would split the value at its spaces.
-            options.append(shlex.quote(json.dumps({f"holdfast_{key}": value})))
+    options = [assignment(key, value) for key, value in variables.items()]
     return " -e ".join([name, *options])
+
+
+def assignment(name: str, value: str) -> str:
+    """Return what follows `-e` to set the variable holdfast_`name`, quoted for the shell."""
+    if shlex.quote(value) == value:
+        return f"holdfast_{name}={value}"
+    return shlex.quote(json.dumps({f"holdfast_{name}": value}))  # Ansible would split the value at its spaces.
 
 
 def shortened(items: t.Sequence[str], limit: int, separator: str = ", ", last: str = " ") -> str:

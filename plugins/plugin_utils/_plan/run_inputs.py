@@ -18,6 +18,7 @@ from ansible.errors import AnsibleError
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.hcl import TRUE, means_true
 from ...module_utils._base.overrides import Check
+from ...module_utils._base.text import assignment
 from ...module_utils._cluster.backup.schedule import Schedule
 from .inventory.hosts import Member, active_zone_of, check_role_only_variables, evaluate_settings, zone_of
 from .inventory.overrides import overridden_checks
@@ -342,7 +343,7 @@ class RunInputs:
         if confirmed == self.name or (self.check_mode and not confirmed and not dry_run_needs_it):
             return ""
         place = " with -e. A value in the inventory does not count for this playbook" if is_standing else ""
-        return f"{risk} To confirm, set holdfast_confirm={self.name}{place}"
+        return f"{risk} To confirm, set {assignment('confirm', self.name)}{place}"
 
     def left_out(self, hosts: t.Iterable[str]) -> str:
         """Return those of the hosts that --limit leaves out, separated by commas."""

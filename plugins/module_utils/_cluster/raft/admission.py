@@ -12,11 +12,6 @@ from __future__ import annotations
 from ..._base.address import is_same_address
 from ..models import ClusterView, Node, Server
 
-# Errors of OpenBao and Vault.
-NO_STORED_KEYS = "invalid key size 0"  # The server has got unseal keys, and still waits for the data of its join.
-CHALLENGE_IS_USED = "no expected answer for the server id"  # The leader has accepted this server's answer before.
-ADDRESS_OF_A_NEEDED_VOTER = "would require removal of too many servers"
-
 START_EMPTY = "stop it, move its data directory away, start it, and let it join again"
 MISSING_DATA_REMEDY = (
     "If that port is blocked, open it, and the server gets the data by itself. If its cluster_addr or its listener is "

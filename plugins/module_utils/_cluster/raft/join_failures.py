@@ -62,7 +62,7 @@ def _describe_missing_data(error: RaftError, job: Join, before: Observation, aft
     if member and admission.lacks_data(after.node, member):
         if isinstance(error, TimedOut):
             return f"{error}: {cause}. If much data is still on its way, run again. {remedy}"
-        if isinstance(error, ApiError) and error.says(admission.CHALLENGE_IS_USED):
+        if isinstance(error, ApiError) and error.says(server_texts.CHALLENGE_IS_USED):
             return f"{cause}. {remedy}"
     is_waiting = after.node.initialized and after.node.sealed
     if isinstance(error, TimedOut) and after.view is None and is_waiting and not before.node.initialized:
@@ -77,7 +77,7 @@ def _with_advice(error: ApiError, job: Join, log_command: str) -> ApiError:
     advice = []
     if error.says(server_texts.NO_CHALLENGE):
         advice.append(_leader_advice(job))
-    if error.says(admission.ADDRESS_OF_A_NEEDED_VOTER):
+    if error.says(server_texts.ADDRESS_OF_A_NEEDED_VOTER):
         advice.append(f"{job.joiner.url} has the cluster_addr of a member: give it its own, and restart it")
     if error.status == 500 and log_command:
         advice.append(_log_advice(log_command))

@@ -139,7 +139,7 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
 def _unseal_error(url: str, error: ApiError) -> RaftError:
     """Return an error that says whether the keys or the server caused an unseal request to fail."""
     reason = "; ".join(error.errors) or error.status
-    if error.says(admission.NO_STORED_KEYS):
+    if error.says(server_texts.NO_STORED_KEYS):
         return NoData(url, error)
     if error.says(*server_texts.WRONG_UNSEAL_KEY):
         message = f"{url} refused the unseal keys: {reason}; check that they are the unseal keys of this cluster"

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from ....module_utils._base.text import assignment
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import check_export_file, check_token_password
 
@@ -28,5 +29,5 @@ def check_adoption(inputs: RunInputs) -> str:
         return check_token_password(inputs)
     return (
         f"All servers of the cluster {inputs.name} would restart under another unit; nothing was changed. Run this "
-        f"with --check first. To confirm, set holdfast_confirm={inputs.name}"
+        f"with --check first. To confirm, set {assignment('confirm', inputs.name)}"
     )

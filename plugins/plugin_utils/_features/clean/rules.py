@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 
+from ....module_utils._base.text import assignment
 from ..._plan import jobs
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
@@ -31,7 +32,8 @@ def check_clean_confirmation(inputs: RunInputs) -> str:
     """Refuse to delete a cluster's data unless holdfast_clean is its name. An inventory of test clusters may set it."""
     if inputs.variables.text("holdfast_clean") == inputs.name:
         return ""
-    return f"All data of the cluster {inputs.name} would be lost; to confirm, set holdfast_clean={inputs.name}"
+    confirmation = assignment("clean", inputs.name)
+    return f"All data of the cluster {inputs.name} would be lost; to confirm, set {confirmation}"
 
 
 def check_decommission_confirmation(inputs: RunInputs) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep
+from ....module_utils._base.text import assignment
 from ..._plan import jobs
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
@@ -48,6 +49,6 @@ def check_result(inputs: RunInputs, run_module: RunModule, plan: MigrationPlan) 
     """Run the closing check. In check mode, say how to confirm the run, which needs the same variables again."""
     next_steps = []
     if inputs.check_mode and not plan.get("was_finished"):
-        confirmation = f"holdfast_confirm={old_inputs(inputs).name}"
+        confirmation = assignment("confirm", old_inputs(inputs).name)
         next_steps = [NextStep(f"repeat this run without --check, and with -e {confirmation}")]
     return closing.check_result(inputs, run_module, plan, next_steps=next_steps)

@@ -11,6 +11,7 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.results import ClusterInfo
+from ....module_utils._base.text import assignment
 from ....module_utils._cluster.models import ClusterView, Node, Server
 from ....module_utils._cluster.raft import removal
 from ..._plan import command_line
@@ -56,7 +57,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         raise RaftError(
             f"Of the {len(info['members'])} members of the cluster {inputs.name} only {''.join(removals.stay)} would "
             "be left, so that one lost disk would cost all data. Nothing was changed; to confirm, set "
-            f"holdfast_confirm={inputs.name}"
+            f"{assignment('confirm', inputs.name)}"
         )
     wipes = inputs.variables.flag("holdfast_wipe", True)
     wiped = list(leavers) if wipes else []

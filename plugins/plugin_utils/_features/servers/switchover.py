@@ -10,6 +10,7 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import Preflight
+from ....module_utils._base.text import assignment
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.models import VOTER
 from ....module_utils._cluster.raft.membership import AUTOPILOT_LAG_S
@@ -55,7 +56,7 @@ def _checked(inputs: RunInputs, run_module: RunModule, roles: t.Mapping[str, str
     if not inputs.confirms(inputs.name) or not inputs.playbook.creates_cluster:
         raise RaftError(
             f"{refusal}. If the inventory is outdated, set {current_zone} there. To switch over, run the playbook "
-            f"build with holdfast_confirm={inputs.name}"
+            f"build with {assignment('confirm', inputs.name)}"
         )
     if left_out := [host for host in inputs.wanted if host not in inputs.play_hosts]:
         raise RaftError(f"{refusal}, because the play leaves out {', '.join(left_out)}. Run it without --limit")

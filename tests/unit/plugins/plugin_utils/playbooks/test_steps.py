@@ -3,8 +3,10 @@
 
 from __future__ import annotations
 
+import json
 import pathlib
 import re
+import shlex
 import typing as t
 
 import pytest
@@ -13,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_sources import seal_key_from_file
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.files import generate_seal_key
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.clean import steps as clean
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.clean.rules import check_clean_confirmation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import steps as drill
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.rekey import steps as rekey
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps as restore
@@ -238,6 +241,12 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
     left = clean.list_controller_files(run_inputs("clean", **given), run_module, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
     assert ("They were left there" in left.get("kept", "")) == keeps
+
+
+def test_a_confirmation_is_quoted_for_the_shell() -> None:
+    error = check_clean_confirmation(run_inputs("clean", holdfast_cluster_name="Ada's $HOME"))
+    (option,) = shlex.split(error.partition("to confirm, set ")[2])
+    assert json.loads(option) == {"holdfast_clean": "Ada's $HOME"}
 
 
 def test_the_directory_for_a_name_with_a_variable_is_created(monkeypatch: pytest.MonkeyPatch) -> None:
