@@ -41,10 +41,12 @@ def describe_restart(name: str) -> str:
 
 def displaced(before: ClusterView | None, after: ClusterView | None, node_id: str) -> list[Server]:
     """Return the members that OpenBao or Vault has removed, because `node_id` has joined with their cluster address."""
-    newcomer = after.get(node_id) if after else None
-    if before is None or after is None or newcomer is None:
+    if before is None or after is None:
         return []
     gone = [server for server in before.servers if after.get(server.node_id) is None]
+    newcomer = after.get(node_id)
+    if newcomer is None:  # A leader removes itself for its own address, and can then no longer add the server.
+        return [server for server in gone if server.leader]
     return [server for server in gone if is_same_address(server.address, newcomer.address)]
 
 

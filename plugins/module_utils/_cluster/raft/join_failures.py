@@ -13,8 +13,9 @@ from ..._base.address import is_same_url
 from ..._base.errors import ApiError, RaftError, TimedOut
 from ..._base.products import HOLDFAST
 from ..._base.symptoms import STAYS_SEALED
+from ..._base.waiter import Waiter
 from ..seal.unseal import NoData
-from ..session import read_nodes, try_node
+from ..session import ELECTION_TIMEOUT_S, read_nodes, try_node
 from ..workers import impatient
 from . import admission
 from .join import Join, Observation
@@ -43,8 +44,9 @@ def explain(error: RaftError, job: Join, before: Observation, log_command: str) 
 def _observe_again(job: Join) -> Observation:
     view = None
     if job.cluster:
+        job.cluster.forget()  # The join may have displaced the leader.
         with contextlib.suppress(RaftError):  # This must not replace the join's own error.
-            view = job.cluster.view()
+            view = job.cluster.view_after_election(Waiter(ELECTION_TIMEOUT_S))
     return Observation(job.node_id, try_node(job.joiner), view)
 
 

@@ -582,6 +582,19 @@ def test_a_displaced_member_is_reported(lab: Lab, monkeypatch: pytest.MonkeyPatc
     assert "To bring n3 back" in message
 
 
+def test_a_leader_that_removes_itself_is_reported(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster, joiner = lab.cluster("n1", "n2", "n3"), lab.node("n4")
+
+    def displace_leader(_body: dict[str, t.Any]) -> tuple[int, list[str]]:
+        del cluster.members["n1"]
+        cluster.leader = "n2"
+        return 500, ["raft is already shutdown"]
+
+    monkeypatch.setattr(joiner, "unseal", displace_leader)
+    options = {"url": joiner.url, "node_id": "n4", "leader_api_addr": lab.nodes["n2"].url, "shares": cluster.shares}
+    assert failure_of(lab.params(cluster, **options))["displaced"] == ["n1"]
+
+
 @pytest.mark.parametrize(
     ("changes", "membership"), [({}, "confirmed"), ({"token": None}, "assumed"), ({"shares": None}, "unconfirmed")]
 )
