@@ -14,11 +14,12 @@ from ..._base.errors import ApiError, RaftError, TimedOut
 from ..._base.products import HOLDFAST
 from ..._base.symptoms import STAYS_SEALED
 from ..._base.waiter import Waiter
+from ..models import Node
 from ..seal.unseal import NoData
 from ..session import ELECTION_TIMEOUT_S, read_nodes, try_node
 from ..workers import impatient
 from . import admission
-from .join import Join, Observation
+from .join import Join, NoLeaderInStorage, Observation
 from .join_status import JoinStatus, read_join_status
 
 
@@ -66,13 +67,22 @@ def _describe_missing_data(error: RaftError, job: Join, before: Observation, aft
             return f"{error}: {cause}. If much data is still on its way, run again. {remedy}"
         if isinstance(error, ApiError) and error.says(server_texts.CHALLENGE_IS_USED):
             return f"{cause}. {remedy}"
-    is_waiting = after.node.initialized and after.node.sealed
-    if isinstance(error, TimedOut) and after.view is None and is_waiting and not before.node.initialized:
+    has_waited = isinstance(error, TimedOut) and not isinstance(error, NoLeaderInStorage)
+    if has_waited and after.view is None and _seems_to_lack_data(before.node, after.node):
         return (
             f"{error}: probably {cause}. {remedy}. If a member has the same cluster_addr, OpenBao and Vault have "
             "removed that member. With a token, the task reports the address and such a member"
         )
     return ""
+
+
+def _seems_to_lack_data(before: Node, after: Node) -> bool:
+    """Return whether the public status is that of a server which waits for the data of its join."""
+    if not after.initialized:
+        return False
+    if after.shared:
+        return after.outside
+    return after.sealed and not (before.initialized and after.threshold)  # The threshold is part of the data.
 
 
 def _with_advice(error: ApiError, job: Join, log_command: str) -> ApiError:
