@@ -58,6 +58,7 @@ EXCEPTIONS = {
         "module_utils/_host/checks/writer.py": 1,
         "module_utils/_host/sandbox/server.py": 4,
         "module_utils/_http/bulk/meter.py": 1,
+        "module_utils/_http/tls.py": 1,
         "modules/snapshot_fetch.py": 1,
         "plugin_utils/_actions/forecast.py": 1,
         "plugin_utils/_actions/proxy/tunnels.py": 5,

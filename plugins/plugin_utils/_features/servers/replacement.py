@@ -47,4 +47,4 @@ def explained(inputs: RunInputs, run_module: RunModule, symptom: Symptom | None 
         if any(node.is_leader for node in nodes.values()):
             raise error(inputs, initialized_hosts) from None
         # A retired host may have lost the variable with its address.
-        raise RaftError(f"{str(exc).rstrip('.')}. {_advice(inputs)}") from exc
+        raise RaftError(f"{str(exc).rstrip('.')}. {_advice(inputs)}", *exc.symptoms) from None
