@@ -128,10 +128,6 @@ SEAL_TEST_FAILED = (
 SEAL_TEST_OUTDATED = ("healthy again", "post-unseal setup complete", "pre-seal teardown", UNSEALED)  # O2.6.2 V2.0.1
 DAMAGED_DATA = (
     "error_code=damaged_data",  # H0.8.0
-    # holdfast 0.5.0 and earlier have no error code.
-    "wipe this server",  # H0.5.0
-    # They also say this if other voters have joined after the damaged entry.
-    "was the cluster's only voter",  # H0.5.0
     "invalid database",  # O2.6.2 V2.0.1
 )
 

@@ -162,7 +162,8 @@ def _record_or_memory(
     if sign_count > 1:
         return Current(lineage, is_known=True)
     doubt = f"the cluster's record lacks the history {history_id}, after either a restore or a discarded failover test"
-    # A rebuild prefers the later history, so a new snapshot in it is found in both cases.
+    # Go on with the remembered history. It descends from the recorded one, and a rebuild takes the descendant.
+    # So a rebuild finds the next snapshot, whether the cause was a restore or a failover test.
     return Current(lineage, doubt=doubt, contradiction=in_cluster.lineage)
 
 

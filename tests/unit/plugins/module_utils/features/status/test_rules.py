@@ -340,12 +340,6 @@ CASES = {
         [],
     ),
     "damaged data": ({"n3": DAMAGED}, ["damaged_data n3"], REJOIN),
-    "damaged data of 0.5.0": ({"n3": exited("wipe this server and join it again")}, ["damaged_data n3"], REJOIN),
-    "0.5.0 takes itself for the only voter": (
-        {"n3": exited("this server was the cluster's only voter, so nothing else may hold the data")},
-        ["damaged_data n3"],
-        REJOIN,
-    ),
     "damaged files of a running server": ({"n3": FILES_DAMAGED}, ["damaged_files n3"], REJOIN),
     "damaged files on two servers": (
         {"n2": FILES_DAMAGED, "n3": FILES_DAMAGED},
