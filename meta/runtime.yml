@@ -7,12 +7,9 @@ action_groups:
     - api_objects
     - audit_devices
     - config_export
-    - data_key_info
     - migration_canaries
     - migration_check
-    - migration_convert
     - migration_proof
-    - migration_target
     - mount_info
     - raft_autopilot
     - raft_bootstrap
@@ -22,7 +19,6 @@ action_groups:
     - raft_join
     - raft_keys_info
     - raft_peer
-    - raft_preflight
     - raft_rekey
     - raft_seal
     - raft_snapshot
@@ -30,8 +26,6 @@ action_groups:
     - raft_tls
     - raft_unseal
     - raft_upgrade
-    - removed_servers
-    - snapshot_history
     - snapshot_token
     - standby_reload
     - version_check
@@ -45,17 +39,11 @@ plugin_routing:
       action_plugin: holdfast.raft.api_action
     config_export:
       action_plugin: holdfast.raft.api_action
-    data_key_info:
-      action_plugin: holdfast.raft.api_action
     migration_canaries:
       action_plugin: holdfast.raft.api_action
     migration_check:
       action_plugin: holdfast.raft.api_action
-    migration_convert:
-      action_plugin: holdfast.raft.api_action
     migration_proof:
-      action_plugin: holdfast.raft.api_action
-    migration_target:
       action_plugin: holdfast.raft.api_action
     mount_info:
       action_plugin: holdfast.raft.api_action
@@ -75,8 +63,6 @@ plugin_routing:
       action_plugin: holdfast.raft.api_action
     raft_peer:
       action_plugin: holdfast.raft.api_action
-    raft_preflight:
-      action_plugin: holdfast.raft.api_action
     raft_rekey:
       action_plugin: holdfast.raft.api_action
     raft_seal:
@@ -90,10 +76,6 @@ plugin_routing:
     raft_unseal:
       action_plugin: holdfast.raft.api_action
     raft_upgrade:
-      action_plugin: holdfast.raft.api_action
-    removed_servers:
-      action_plugin: holdfast.raft.api_action
-    snapshot_history:
       action_plugin: holdfast.raft.api_action
     snapshot_token:
       action_plugin: holdfast.raft.api_action

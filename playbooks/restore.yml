@@ -99,7 +99,7 @@
             token_command: "{{ holdfast_plan.restore_token.token_command }}"
             path: "{{ _hf_fetched.path | default(holdfast_plan.restored_file) }}"
             state: restored
-            force: "{{ holdfast_plan.forced }}"
+            force: "{{ holdfast_plan.allows_other_keys }}"
             allow_newer_token: "{{ holdfast_plan.allows_newer_token }}"
             leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"
             take_over: "{{ _hf_take_over }}"

@@ -34,7 +34,7 @@
     - name: Read the outcome
       holdfast.raft.cluster_plan:
         step: report_seal
-        result: "{{ _hf_sealed | combine({'check_follows': true}) }}"
+        result: "{{ _hf_sealed }}"
       register: _hf_report
       run_once: true
 

@@ -23,7 +23,7 @@
       rescue:
         - name: Show the cluster, and what to do next
           ansible.builtin.debug:
-            msg: "{{ _hf_summary.said }}"
+            msg: "{{ _hf_summary.summary }}"
           run_once: true
           when: _hf_summary.made | default(0) >= holdfast_plan.made
 

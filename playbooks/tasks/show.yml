@@ -43,7 +43,7 @@
 
 - name: Show the cluster, and what to do next
   ansible.builtin.debug:
-    msg: "{{ _hf_summary.said }}"
+    msg: "{{ _hf_summary.summary }}"
   run_once: true
   when:
     - not _hf_has_temporary_keys  # During a rebuild, it would name the temporary keys.

@@ -11,12 +11,13 @@ import functools
 import typing as t
 
 from ..modules.migration_step import SPEC
-from ..plugin_utils._actions.controller import Values, run_module
+from ..plugin_utils._actions.controller import Values, run_for_step
 from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._features.drill.sandbox_host import SandboxHost
 from ..plugin_utils._features.migrate import action as migration
 from ..plugin_utils._features.migrate.clusters import Clusters
 from ..plugin_utils._features.migrate.plan import MigrationPlan
+from ..plugin_utils._plan.connection import RunModule, Target
 from ..plugin_utils._plan.plan import Plan
 from ..plugin_utils._plan.run_inputs import RunInputs
 from .cluster_plan import ActionModule as PlanAction
@@ -34,12 +35,14 @@ class ActionModule(PlanAction):
         return super()._run(task_vars)
 
     def _run_step(self, inputs: RunInputs, name: str, plan: Plan, values: Values) -> Values:
-        def run(module: str, tolerate: bool = False, **options: t.Any) -> Values:
+        def run(module: Target, tolerate: bool = False, **options: t.Any) -> t.Any:
             self._task.check_mode = migration.in_check_mode(inputs, module)
-            return run_module(self, values, module, tolerate, **options)
+            return run_for_step(self, values, module, tolerate, **options)
 
         with showing_meters():
-            return migration.run_step(inputs, name, t.cast(MigrationPlan, plan), run, self._open_copy)
+            return migration.run_step(
+                inputs, name, t.cast(MigrationPlan, plan), t.cast(RunModule, run), self._open_copy
+            )
 
 
 def _open_copy(action: ActionModule, task_vars: Values, clusters: Clusters, snapshot: str, task: Values) -> Values:

@@ -34,12 +34,6 @@ options:
       The play runs on the hosts listed under that key, in that order. The list may be empty.
     type: str
     version_added: 0.2.0
-  lock:
-    description: With O(planned), wait until no other playbook on this machine is changing the cluster, then hold the
-      lock until C(ansible-playbook) exits. The collection's own playbooks take the lock in their first task instead.
-    type: bool
-    default: false
-    version_added: 0.2.0
 """
 
 EXAMPLES = r"""
@@ -72,7 +66,6 @@ from ansible.release import __version__
 from ansible.utils.display import Display
 
 from ..plugin_utils._ansible.bytecode import use_cache
-from ..plugin_utils._plan.lock import hold
 
 RUNTIME = pathlib.Path(__file__).parents[2] / "meta" / "runtime.yml"
 PLAYBOOKS = pathlib.Path(__file__).parents[2] / "playbooks"
@@ -106,7 +99,7 @@ def _prepare_run() -> None:
     use_cache()
 
 
-def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, lock: bool | None) -> str:
+def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str) -> str:
     """Return an Ansible host pattern for the hosts that the playbook's plan (holdfast_plan) lists under `key`.
 
     The newest plan in the group is used. An unreachable host may still hold an older plan. If a condition, `--tags` or
@@ -127,9 +120,6 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str, 
             "run the playbook without --start-at-task. Completed steps are not repeated"
         )
     plan = max(plans, key=lambda candidate: candidate.get("made", 0), default={})
-    if lock and "home" in plan:
-        for home in sorted(filter(None, (plan["home"], plan.get("old_home")))):  # A migration changes two clusters.
-            hold(home)
     return ",".join(plan.get(key) or [NO_HOSTS])
 
 
@@ -184,7 +174,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
                 return [group]
             if "hostvars" not in play_variables:  # No play has had a host yet, so there is no plan.
                 return [NO_HOSTS]
-            return [_planned(play_variables["hostvars"], groups.get(group, []), key, kwargs.get("lock"))]
+            return [_planned(play_variables["hostvars"], groups.get(group, []), key)]
         wanted = [group, *(name for name in terms[1:] if name in groups)]
         if context.CLIARGS.get("syntax"):
             return [",".join(wanted)]

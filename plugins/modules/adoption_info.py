@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: adoption_info
 short_description: Internal. Describe an unmanaged OpenBao or Vault server as inventory variables
-version_added: 0.5.0
 description:
   - Internal. The playbook C(adopt) uses it to write an inventory.
   - It runs on the server's host, usually with C(become). Its result has secrets, so its task needs C(no_log).
@@ -26,18 +25,9 @@ options:
     description: The address at which the controller reaches the server's API.
     type: str
     required: true
-seealso:
-  - module: holdfast.raft.holdfast_node
 """
 
-EXAMPLES = r"""
-- name: Read the server's settings
-  holdfast.raft.adoption_info:
-    service: vault
-    url: https://192.0.2.11:8200
-  become: true
-  no_log: true
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 variables:
@@ -52,18 +42,18 @@ obstacles:
   elements: str
   sample: []
 differences:
-  description: Private. The settings that would change although the inventory has these variables.
+  description: The settings that would change although the inventory has these variables.
   returned: if the variables are valid options of M(holdfast.raft.holdfast_node)
   type: list
   elements: dict
   sample: []
 options:
-  description: Private. The options of M(holdfast.raft.holdfast_node) that the variables stand for.
+  description: The options of M(holdfast.raft.holdfast_node) that the variables stand for.
   returned: if they are valid
   type: dict
   sample: {node_id: node-a, storage_path: /opt/vault/data}
 notes:
-  description: Private. A line for each file or setting that was left out or moved, and one for keys in the environment.
+  description: A line for each file or setting that was left out or moved, and one for keys in the environment.
   returned: success
   type: list
   elements: str

@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: api_action
 short_description: Internal. The action plugin of all modules that call the API
-version_added: 0.5.0
 description:
   - Internal. Every module in the group C(holdfast.raft.raft) runs through this action. A task cannot call it directly.
   - If the variable C(holdfast_api) is a dictionary, it supplies the options that a task leaves out. The module then
@@ -18,19 +17,9 @@ author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
   - holdfast.raft._attributes.info_module
-seealso:
-  - module: holdfast.raft.raft_info
 """
 
-EXAMPLES = r"""
-- name: Call a module with the connection options in a variable
-  holdfast.raft.raft_info:
-  vars:
-    holdfast_api:
-      url: ["https://10.0.0.1:8200"]
-      ca_cert: /srv/production/ca.pem
-      token_file: /srv/production/init.json
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 msg:

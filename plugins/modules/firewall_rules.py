@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: firewall_rules
 short_description: Internal. Keep a server's rules in firewalld or ufw
-version_added: 0.4.0
 description:
   - Internal. This is a step of the playbooks C(build), C(shrink), C(clean) and C(recover_quorum).
   - Opens the API port for everyone, and the cluster port for the other members. It needs root.
@@ -48,19 +47,9 @@ options:
     type: list
     elements: str
     default: []
-seealso:
-  - module: holdfast.raft.port_check
 """
 
-EXAMPLES = r"""
-- name: Open the ports
-  holdfast.raft.firewall_rules:
-    cluster_name: production
-    node_id: n1
-    ports: [8200, 8201]
-    members: {n1: [192.0.2.11], n2: [n2.example.com]}
-  become: true
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 added:

@@ -551,7 +551,7 @@ storage:
   type: str
   sample: raft
 seal:
-  description: The host's existing and desired seal blocks, without their secrets, for M(holdfast.raft.raft_preflight).
+  description: The host's existing and desired seal blocks, without their secrets, for the playbooks' checks.
     If the host's file has a syntax error, C(configured) has the legible blocks and a disabled one named V(unknown).
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: dict

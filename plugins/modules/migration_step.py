@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: migration_step
 short_description: Internal. Run one step of the playbook migrate
-version_added: 0.3.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.migrate).
   - It works on the controller with the APIs of both clusters, and keeps the record of the migration. Register its
@@ -32,19 +31,9 @@ options:
     description: Where the server is on the task's host, as for M(holdfast.raft.raft_drill). The trial of the move runs
       its program.
     type: dict
-    version_added: 0.4.0
-seealso:
-  - module: holdfast.raft.migration_proof
-  - module: holdfast.raft.raft_snapshot
 """
 
-EXAMPLES = r"""
-- name: Check both clusters
-  holdfast.raft.migration_step:
-    step: plan
-  register: holdfast_plan
-  run_once: true
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 stopping:

@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: mount_info
 short_description: Internal. List the plugins that a cluster's mounts need
-version_added: 0.5.0
 description:
   - Internal. The playbooks use it before they start another version.
   - It reads the secrets engines, auth methods and database connections of all namespaces, and warns of those that the
@@ -25,18 +24,9 @@ options:
     description: Only warn if there is no token, or if no leader can be reached.
     type: bool
     default: false
-seealso:
-  - module: holdfast.raft.program_check
 """
 
-EXAMPLES = r"""
-- name: List the mounts
-  holdfast.raft.mount_info:
-    url: [https://10.0.0.1:8200]
-    ca_cert: /etc/pki/holdfast/ca.pem
-    token_file: ~/.holdfast/init.json
-  delegate_to: localhost
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 mounts:

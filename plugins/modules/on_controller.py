@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: on_controller
 short_description: Internal. Manage a file on the controller, from a play for other hosts
-version_added: 0.3.0
 description:
   - Internal. This is a step of the playbooks of this collection.
   - It runs one module on the controller, as the user and with the Python of C(ansible-playbook).
@@ -44,32 +43,19 @@ options:
   copy_key:
     description: Copy the key file C(src) to C(dest). The copy is encrypted with Ansible Vault if either file was.
     type: dict
-    version_added: 0.5.0
   seal_key:
     description:
       - Generate a static seal key in C(dest). An existing one is replaced only with C(force).
       - It is encrypted with Ansible Vault in the same way as the file that it replaces, or else as the file C(like).
     type: dict
-    version_added: 0.5.0
   write:
     description:
-      - Private. Store the text C(content), or the bytes of the file C(src), in C(dest), with mode 0600.
+      - Store the text C(content), or the bytes of the file C(src), in C(dest), with mode 0600.
       - With C(backup), different content of C(dest) is kept in a file beside it.
     type: dict
-    version_added: 0.6.0
-seealso:
-  - module: holdfast.raft.cluster_plan
 """
 
-EXAMPLES = r"""
-- name: Create the directory for snapshots
-  holdfast.raft.on_controller:
-    file:
-      path: /srv/snapshots
-      state: directory
-      mode: "0700"
-  run_once: true
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 """

@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: port_check
 short_description: Internal. Test the connections between a cluster's hosts
-version_added: 0.4.0
 description:
   - Internal. This is a step of the playbooks C(build) and C(recover_quorum).
   - Opens TCP connections to other hosts, and sends no data. Where no server runs yet, a listener stands in for at most
@@ -39,17 +38,9 @@ options:
     type: list
     elements: str
     default: []
-seealso:
-  - module: holdfast.raft.firewall_rules
 """
 
-EXAMPLES = r"""
-- name: Connect to another host
-  holdfast.raft.port_check:
-    step: connect
-    listen: ["0.0.0.0:8200", "0.0.0.0:8201"]
-    targets: ["https://192.0.2.12:8201"]
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 listening:

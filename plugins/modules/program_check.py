@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: program_check
 short_description: Internal. Check that a server's replaced program has the types of its mounts and seal
-version_added: 0.5.0
 description:
   - Internal. The playbook C(rolling_restart) uses it for servers that this collection did not install.
   - It runs on the server's host, usually with C(become).
@@ -25,16 +24,9 @@ options:
       - Without this option, the module only returns RV(replaced).
     type: list
     elements: dict
-seealso:
-  - module: holdfast.raft.mount_info
 """
 
-EXAMPLES = r"""
-- name: Find out whether a package update has replaced the program
-  holdfast.raft.program_check:
-    location: {service: openbao}
-  become: true
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 replaced:
@@ -43,28 +35,25 @@ replaced:
   type: bool
   sample: true
 version:
-  description: Private. The version of a replaced program, if O(mounts) is not given.
+  description: The version of a replaced program, if O(mounts) is not given.
   returned: success
   type: str
   sample: 2.0.1
 is_known:
-  description: Private. Whether the program is known to be unchanged, or RV(version) has its version.
+  description: Whether the program is known to be unchanged, or RV(version) has its version.
   returned: success
   type: bool
   sample: true
-  version_added: 0.8.0
 node_id:
-  description: Private. The server's node ID, or an empty string if it is unknown.
+  description: The server's node ID, or an empty string if it is unknown.
   returned: success
   type: str
   sample: n1
-  version_added: 0.8.0
 has_plugin_directory:
-  description: Private. Whether the server's configuration has a C(plugin_directory), or null if it cannot be read.
+  description: Whether the server's configuration has a C(plugin_directory), or null if it cannot be read.
   returned: success
   type: bool
   sample: false
-  version_added: 0.9.0
 """
 
 from ansible.module_utils.basic import AnsibleModule

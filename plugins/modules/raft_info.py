@@ -270,31 +270,19 @@ from ..module_utils._base.errors import Untrusted
 from ..module_utils._base.results import ClusterInfo
 from ..module_utils._cluster import forecasting, module_base
 from ..module_utils._cluster.key_checks import stored_keys
-from ..module_utils._features.status import info as raft_info
-from ..module_utils._http.client import Client
+from ..module_utils._features.status import reading
+
+READ_OPTIONS = ("probe", "read_metrics", "read_snapshot", "mount_scope", "status_timeout")
 
 
 def info(module: AnsibleModule) -> ClusterInfo:
-    settings = module_base.settings_of(module, needs_token=False)
-
-    def verify_keys(leader: Client) -> dict[str, object]:
-        return stored_keys.verify(module, lambda: leader, may_begin_rekey=False)
-
-    reads_snapshot = any(module.params[name] for name in ("read_snapshot", *stored_keys.options()))
-    result = raft_info.read(
-        module.params["url"],
-        settings,
-        _token_hint(module, settings.token),
-        probe=module.params["probe"],
-        read_metrics=module.params["read_metrics"],
-        timeout=module.params["status_timeout"] or 0,
-        verify_keys=verify_keys if reads_snapshot else None,
-        mount_scope=module.params["mount_scope"],
-    )
+    result = reading.read_cluster(module, **{name: module.params[name] for name in READ_OPTIONS})
     result["changed"] = False
     waiting = []
-    with contextlib.suppress(Untrusted):  # The result reports it.
-        waiting = forecasting.Forecast.of(module).waiting(module.params["url"], settings)
+    if module.check_mode:
+        settings = module_base.settings_of(module, needs_token=False)
+        with contextlib.suppress(Untrusted):  # The result reports it.
+            waiting = forecasting.Forecast.of(module).waiting(module.params["url"], settings)
     note = forecasting.unchecked(module, "the state after this run", [node.url for node in waiting])
     if note:
         result["unchecked"] = note["unchecked"]
@@ -302,18 +290,7 @@ def info(module: AnsibleModule) -> ClusterInfo:
 
 
 def nodes_only(module: AnsibleModule) -> dict[str, object]:
-    settings = module_base.settings_of(module, needs_token=False)
-    return {"changed": False, "nodes": raft_info.read_statuses(module.params["url"], settings)}
-
-
-def _token_hint(module: AnsibleModule, token: str | None) -> str:
-    """Return a note for an error message that says where the token came from, or where it is missing."""
-    source = module.params["token_file"]
-    if not source and module.params["token_command"]:
-        source = module.params["token_command"][0]
-    if source and not token:
-        return f"; there is no token in {source}"
-    return module_base.token_source(module)
+    return {"changed": False, "nodes": reading.read_statuses(module)}
 
 
 def main() -> None:

@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: secret_recovery
 short_description: Internal. Copy secrets and policies from a snapshot into the running cluster
-version_added: 0.4.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.recover_secrets), whose variables it reads.
   - It opens snapshots in a sandbox on the task's host, as M(holdfast.raft.raft_drill) does, and writes from the
@@ -26,16 +25,9 @@ options:
     description: Where the server is on the task's host, as for M(holdfast.raft.raft_drill).
     type: dict
     required: true
-seealso:
-  - module: holdfast.raft.raft_drill
 """
 
-EXAMPLES = r"""
-- name: Recover the items
-  holdfast.raft.secret_recovery:
-    location: {service: vault}
-  become: true
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 lines:

@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: snapshot_fetch
 short_description: Internal. Fetch a scheduled snapshot from its target to the controller
-version_added: 0.3.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.restore).
   - Chooses one of the snapshots that M(holdfast.raft.snapshot_job) has stored, downloads it on the host, and copies it
@@ -48,15 +47,13 @@ options:
     type: str
     default: ""
   lineage:
-    description: Private. The history of the running cluster, as far as the controller knows it.
+    description: The history of the running cluster, as far as the controller knows it.
     type: str
     default: ""
-    version_added: 0.7.0
   elsewhere:
-    description: Private. What the controller knows of the snapshots that this host may not see.
+    description: What the controller knows of the snapshots that this host may not see.
     type: dict
     default: {}
-    version_added: 0.10.0
   rebuilt:
     description: Whether the running cluster replaces a lost one. Its own snapshots are then never V(latest).
     type: bool
@@ -64,20 +61,9 @@ options:
   _given:
     description: Internal. The action plugin passes the target's credentials here.
     type: str
-seealso:
-  - module: holdfast.raft.raft_snapshot
 """
 
-EXAMPLES = r"""
-- name: Fetch the newest snapshot of the cluster with this ID
-  holdfast.raft.snapshot_fetch:
-    cluster_name: production
-    schedule: "{{ holdfast_snapshot_schedule }}"
-    snapshot: 1a2b3c4d
-  become: true
-  run_once: true
-  register: fetched
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 file:
@@ -91,24 +77,22 @@ path:
   type: str
   sample: /home/ann/.ansible/tmp/ansible-local-1/tmp2/production-1a2b3c4d-20260101T020000Z.snap
 candidates:
-  description: Private. The newest snapshot of the history in the cluster's record, and that of the controller's.
+  description: The newest snapshot of the history in the cluster's record, and that of the controller's.
   returned: failure, if the running cluster's history is in doubt
   type: list
   elements: str
   sample: []
-  version_added: 0.8.0
 notes:
-  description: Private. The remarks on other histories that need no warning.
+  description: The remarks on other histories that need no warning.
   returned: success
   type: list
   elements: str
   sample: []
 passed_over:
-  description: Private. The snapshots of other histories that may be the right ones, each with the text of a warning.
+  description: The snapshots of other histories that may be the right ones, each with the text of a warning.
   returned: success
   type: dict
   sample: {}
-  version_added: 0.7.0
 sha256:
   description: The checksum of the file.
   returned: success

@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: snapshot_list
 short_description: Internal. Private. List the scheduled snapshots in a host's directory
-version_added: 0.10.0
 description:
   - Internal. This is a step of the playbooks that choose a scheduled snapshot, because the hosts may not share the
     directory.
@@ -26,16 +25,9 @@ options:
     description: The target of the schedule. One that does not exist is empty.
     type: str
     required: true
-seealso:
-  - module: holdfast.raft.snapshot_fetch
 """
 
-EXAMPLES = r"""
-- name: List the snapshots
-  holdfast.raft.snapshot_list:
-    directory: /var/backups/holdfast
-  become: true
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 sizes:

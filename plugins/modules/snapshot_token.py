@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: snapshot_token
 short_description: Internal. Create a token that may only save snapshots
-version_added: 0.3.0
 description:
   - Internal. This is a step of the playbook C(holdfast.raft.snapshot_schedule).
   - Writes the policy C(holdfast-snapshot), enables the KV mount C(holdfast/) for the record of the scheduled snapshots,
@@ -37,23 +36,9 @@ options:
     type: str
     choices: [created, checked, role, permitted]
     default: created
-    version_added: 0.4.0
-seealso:
-  - module: holdfast.raft.snapshot_job
 """
 
-EXAMPLES = r"""
-- name: Create a token for a backup program
-  holdfast.raft.snapshot_token:
-    url: https://10.0.0.1:8200
-    ca_cert: /etc/pki/holdfast/ca.pem
-    token_file: ~/.holdfast/init.json
-    host: backup1
-    policy: "{{ lookup('ansible.builtin.file', 'snapshot.hcl') }}"
-  register: created
-  no_log: true
-  delegate_to: localhost
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 client_token:
@@ -62,17 +47,15 @@ client_token:
   type: str
   sample: s.0123456789abcdefghijklmn
 grants_role:
-  description: Private. Whether the policy C(holdfast-members) is to allow the use of the token role.
+  description: Whether the policy C(holdfast-members) is to allow the use of the token role.
   returned: with O(state=role)
   type: bool
   sample: true
-  version_added: 0.9.0
 obstacle:
-  description: Private. The reason why the task's token could not create a job's token, or an empty string.
+  description: The reason why the task's token could not create a job's token, or an empty string.
   returned: with O(state=permitted)
   type: str
   sample: ""
-  version_added: 0.9.0
 """
 
 import contextlib

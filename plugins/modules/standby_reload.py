@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: standby_reload
 short_description: Internal. Private. Make OpenBao's standbys load restored data
-version_added: 0.6.0
 description:
   - Internal. Its options and results are private, and may change in any version.
   - The playbooks use it once they have stored a restored snapshot's keys. In your own play,
@@ -31,9 +30,8 @@ options:
     description: The file with the key of the C(static) seal, to verify the recovery keys.
     type: path
   listed:
-    description: Private. The standbys that the restore has listed, as in its result C(standby_obstacles).
+    description: The standbys that the restore has listed, as in its result C(standby_obstacles).
     type: dict
-    version_added: 0.7.0
   restarted:
     description: The API address of a standby that has been restarted. The module then only waits until it serves.
     type: str
@@ -41,19 +39,9 @@ options:
     description: The maximum time to wait, in seconds.
     type: int
     default: 120
-seealso:
-  - module: holdfast.raft.raft_snapshot
 """
 
-EXAMPLES = r"""
-- name: Seal and unseal each standby
-  holdfast.raft.standby_reload:
-    url: [https://10.0.0.1:8200]
-    ca_cert: /etc/pki/holdfast/ca.pem
-    token_file: ~/.holdfast/init.json
-    shares_file: ~/.holdfast/init.json
-  delegate_to: localhost
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 resealed:
@@ -68,12 +56,11 @@ stale:
   type: dict
   sample: {"https://10.0.0.3:8200": no unseal keys were given}
 lost:
-  description: Private. The API addresses of the standbys that were sealed or stopped during the restore.
+  description: The API addresses of the standbys that were sealed or stopped during the restore.
   returned: without O(restarted)
   type: list
   elements: str
   sample: [https://10.0.0.4:8200]
-  version_added: 0.7.0
 key_error:
   description: The reason why the keys are not known to be the cluster's, or an empty string.
   returned: without O(restarted)

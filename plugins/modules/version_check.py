@@ -9,7 +9,6 @@ from __future__ import annotations
 DOCUMENTATION = r"""
 module: version_check
 short_description: Internal. Private. Find the objects that another version treats differently
-version_added: 0.7.0
 description:
   - Internal. Its options and results are private, and may change in any version.
   - It fails if a policy or role would stop working or grant more. It warns of other differences, and of what the token
@@ -34,23 +33,12 @@ options:
     type: bool
     default: false
   accepts_possible:
-    description: Private. Only warn of the differences that depend on what clients send.
+    description: Only warn of the differences that depend on what clients send.
     type: bool
     default: false
-    version_added: 0.8.0
-seealso:
-  - module: holdfast.raft.mount_info
 """
 
-EXAMPLES = r"""
-- name: Check the policies and roles for a new version
-  holdfast.raft.version_check:
-    url: [https://10.0.0.1:8200]
-    ca_cert: /etc/pki/holdfast/ca.pem
-    token_file: ~/.holdfast/init.json
-    version: 2.0.1
-  delegate_to: localhost
-"""
+EXAMPLES = "# Only the playbooks call it."
 
 RETURN = r"""
 notes:

@@ -34,10 +34,10 @@ from ansible_collections.holdfast.raft.plugins.modules import (
     migration_canaries,
     migration_check,
     migration_proof,
-    migration_target,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import activity
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import activity, server_work
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 from tools import live_server
 from tools.generate import openbao_fields
 
@@ -409,7 +409,7 @@ def test_the_recorded_fields_are_those_of_openbao(tmp_path: pathlib.Path) -> Non
         Client(server.url, Settings(token=server.token, user_urls=(server.url,)))
     ) as reader:
         assert openbao_fields.fields(reader) == FIELDS
-        assert run_module(migration_target.main, server.options())["contents"] == []
+        assert run_module(StepFunction(server_work.read_new_cluster), server.options()).contents == []
         assert "holdfast-probe" not in server.request("GET", "sys/mounts").text + server.request("GET", "sys/auth").text
 
 

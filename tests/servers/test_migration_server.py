@@ -10,8 +10,10 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.reader import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.source import Unreadable
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.canaries import canary_token
-from ansible_collections.holdfast.raft.plugins.modules import migration_canaries, migration_proof, migration_target
+from ansible_collections.holdfast.raft.plugins.modules import migration_canaries, migration_proof
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import server_work
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 
 pytestmark = pytest.mark.slow
 
@@ -140,7 +142,8 @@ def test_only_an_accepted_mount_may_stay_behind(server, proof):
         server.call(f"sys/mounts/{path}", type="kv")
         server.call(f"{path}/a", v="1")
     proof("recorded")
-    assert "left/" not in run_module(migration_target.main, server.options(remove=["left/"]))["contents"]
+    run_module(StepFunction(server_work.tidy_copy), server.options(remove=["left/"], settings=[]))
+    assert "left/" not in run_module(StepFunction(server_work.read_new_cluster), server.options()).contents
     server.call("left-too/a", "DELETE")
     for accepted, lost in ((True, {"left-too/a"}), (False, {"left/", "left/a", "left-too/a"})):
         assert (

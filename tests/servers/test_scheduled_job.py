@@ -29,8 +29,10 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot i
 from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.target import Target
 from ansible_collections.holdfast.raft.plugins.module_utils._http import host_client as api
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.modules import snapshot_history, snapshot_token
+from ansible_collections.holdfast.raft.plugins.modules import snapshot_token
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot.history_record import update_record
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 from tools import live_server
 from tools.local_cluster import free_base
 
@@ -114,11 +116,13 @@ def test_one_snapshot_per_interval_and_only_our_own_are_deleted(job: ScheduledJo
 def test_the_job_follows_the_history_that_the_controller_records(job: ScheduledJob, store: pathlib.Path) -> None:
     started = history.new_id(time.time())
     options = job.server.options(started=started)
-    assert not run_module(snapshot_history.main, options)["has_record"]
+    update = StepFunction(update_record)
+    assert run_module(update, options) is None
     job.run()
     original = contents(store)
-    assert run_module(snapshot_history.main, options, check=True)["changed"]
-    assert [run_module(snapshot_history.main, options)["changed"] for _run in range(2)] == [True, False]
+    assert run_module(update, options, check=True).lineage == started
+    assert run_module(update, job.server.options()).lineage == ""
+    assert [run_module(update, options).lineage for _run in range(2)] == [started, started]
     job.run()
     assert original.items() < contents(store).items()
     newest = choice.choose(contents(store), "holdfast", "latest", time.time())

@@ -60,6 +60,18 @@ except ImportError:  # before ansible-core 2.22
 Spec = t.Dict[str, t.Dict[str, t.Any]]
 Action = t.Callable[[AnsibleModule], t.Mapping[str, t.Any]]
 
+
+class Caller(t.Protocol):
+    """The source of the connection options and keys: a module, or the `Connection` of a playbook's step."""
+
+    params: dict[str, t.Any]
+    check_mode: bool
+    no_log_values: set[str]
+
+    def warn(self, warning: str) -> None:
+        """Show a warning."""
+
+
 NO_URL = (
     "missing required arguments: url. Give an API address such as https://10.0.0.1:8200 in that option, or in the "
     "environment variable BAO_ADDR or VAULT_ADDR. The module's documentation says whether holdfast_api can supply it"
@@ -70,7 +82,7 @@ NO_TOKEN = (
 )
 
 
-def mask(module: AnsibleModule, secrets: t.Iterable[str]) -> None:
+def mask(module: Caller, secrets: t.Iterable[str]) -> None:
     """Keep secrets out of the module's result and the system log.
 
     ansible-core 2.22 masks only those that are registered.
@@ -151,7 +163,7 @@ def api_module(options: Spec, module_class: type[AnsibleModule] = MaskingModule,
     return module
 
 
-def settings_of(module: AnsibleModule, needs_token: bool = True, extra_urls: t.Iterable[str] = ()) -> Settings:
+def settings_of(module: Caller, needs_token: bool = True, extra_urls: t.Iterable[str] = ()) -> Settings:
     """Build the connection settings from the module's options, and mask the token in the module's output.
 
     Without `needs_token`, a missing token is not an error, because the task itself may create the token file.
@@ -232,7 +244,7 @@ def _read_token(params: t.Mapping[str, t.Any], needs_token: bool) -> str | None:
     return token
 
 
-def token_source(module: AnsibleModule) -> str:
+def token_source(module: Caller) -> str:
     """Return a note for a permission error that says where the token came from, or how to give one."""
     return describe_token(module.params)
 
@@ -267,7 +279,7 @@ def awaited(module: AnsibleModule) -> str:
     return "" if os.path.lexists(path) else path
 
 
-def shares_of(module: AnsibleModule) -> list[str]:
+def shares_of(module: Caller) -> list[str]:
     """Return the unseal keys or recovery keys from whichever option supplies them, or [].
 
     They are masked in the module's output.
@@ -333,14 +345,14 @@ def write_share_files(module: AnsibleModule, keys: list[str], store: str) -> lis
         return []
 
 
-def waiter_of(module: AnsibleModule) -> Waiter:
+def waiter_of(module: Caller) -> Waiter:
     """Return the Waiter for the module's `wait_timeout`. Raises RaftError if that is negative."""
     if module.params["wait_timeout"] < 0:
         raise RaftError(f"wait_timeout must not be negative, not {module.params['wait_timeout']}")
     return Waiter(module.params["wait_timeout"])
 
 
-def cluster_of(module: AnsibleModule) -> Cluster:
+def cluster_of(module: Caller) -> Cluster:
     """Return the Cluster for the option `url`. Its first leader search allows time for an election."""
     election_timeout = 0.0
     if module.params.get("wait", True):
@@ -354,11 +366,15 @@ def renew_token(cluster: Cluster) -> None:
         renew(leader)
 
 
-def warn(module: AnsibleModule, text: str) -> None:
+def warn(module: Caller, text: str) -> None:
     """Emit a warning with secrets masked. Ansible itself only masks results."""
+    module.warn(masked(module, text))
+
+
+def masked(module: Caller, text: str) -> str:
     for secret in sorted(filter(None, map(str, module.no_log_values)), key=len, reverse=True):
         text = text.replace(secret, "********")
-    module.warn(text)
+    return text
 
 
 def changes(before: t.Mapping[str, t.Any], after: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
@@ -399,6 +415,23 @@ def _perform(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.An
     return {"changed": True, **assumed, **note}
 
 
+def failure_of(module: Caller, error: Exception) -> dict[str, t.Any]:
+    """Return the arguments of `fail_json` for the exception that is being handled. They are not masked yet."""
+    if isinstance(error, MissingLibrary):
+        return progress.failure(missing_required_lib(error.library), exception=error.trace)
+    if isinstance(error, Forbidden):
+        if has_ended(error):
+            return progress.failure_of(error, f"{token_source(module)}; {ENDED}")
+        if any(module.params.get(name) for name in ("token", "token_file", "token_command")):
+            error.own_symptoms.append(DENIED)
+        return progress.failure_of(error, token_source(module))
+    if isinstance(error, RaftError):
+        return progress.failure_of(error)
+    if isinstance(error, OSError):
+        return progress.failure(f"{error}. Remove the cause, and run again")
+    return progress.crash_of(error)
+
+
 def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | None = None) -> t.NoReturn:
     """Run `action` and exit the module with its result, or fail with the message of a RaftError.
 
@@ -413,20 +446,8 @@ def run(module: AnsibleModule, action: Action, assumed: t.Mapping[str, t.Any] | 
         tidy(module.params, module.argument_spec)
         _check_homes(module)
         result = _perform(module, action, assumed or {})
-    except MissingLibrary as exc:
-        module.fail_json(**progress.failure(missing_required_lib(exc.library), exception=exc.trace))
-    except Forbidden as exc:
-        if has_ended(exc):
-            module.fail_json(**progress.failure_of(exc, f"{token_source(module)}; {ENDED}"))
-        if any(module.params.get(name) for name in ("token", "token_file", "token_command")):
-            exc.own_symptoms.append(DENIED)
-        module.fail_json(**progress.failure_of(exc, token_source(module)))
-    except RaftError as exc:
-        module.fail_json(**progress.failure_of(exc))
-    except OSError as exc:
-        module.fail_json(**progress.failure(f"{exc}. Remove the cause, and run again"))
-    except Exception as exc:  # Ansible would show it without masking, or not at all.
-        module.fail_json(**progress.crash_of(exc))
+    except Exception as exc:  # Ansible would show an unexpected one without masking, or not at all.
+        module.fail_json(**failure_of(module, exc))
     else:
         module.exit_json(**result)
     raise AssertionError("this line cannot be reached, because exit_json and fail_json end the process")

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import abc
+import contextlib
 import os
 import re
 import sys
@@ -23,6 +24,7 @@ from ...module_utils._cluster import client_variables
 from .._ansible import internals
 from .._ansible.forked import fork_modules
 from .._ansible.vault_files import serve_cipher, use_passwords
+from .._plan.connection import Connection, Target
 from .._plan.inventory.paths import export_persistent_paths
 from .._plan.inventory.values import RunVariables
 
@@ -34,12 +36,11 @@ ROUTE_OPTIONS = ("proxy", "tls_server_name")
 API_KEYS = (*CONNECTION_OPTIONS, *SHARES, *ROUTE_OPTIONS)
 HOME_KEY = "_home"  # Only the playbooks' holdfast_api has it.
 # The options that each module takes from holdfast_api. doc_fragments/_connection.py names the exceptions.
-API_OPTIONS = {
+API_OPTIONS: dict[Target, tuple[str, ...]] = {
     "raft_bootstrap": ("ca_cert", *SHARES),
     "raft_dump": ("ca_cert", *TOKEN),
     "raft_join": ("ca_cert", *TOKEN, *SHARES),
     "raft_keys_info": (*CONNECTION_OPTIONS, *SHARES),
-    "raft_preflight": (*CONNECTION_OPTIONS, *SHARES),
     "raft_rekey": (*CONNECTION_OPTIONS, *SHARES),
     "raft_unseal": ("url", "ca_cert", *SHARES),
     "standby_reload": (*CONNECTION_OPTIONS, *SHARES),
@@ -85,7 +86,7 @@ class Action(ActionBase):  # type: ignore[misc]
         """Do the task's work, and return its result."""
 
 
-def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
+def with_api_defaults(module: Target, arguments: t.Mapping[str, t.Any], api: t.Mapping[str, t.Any]) -> Values:
     """Return a task's arguments, completed with the defaults in `api`.
 
     If the task names any source of the token, no token source is taken from `api`. The same holds for the unseal keys.
@@ -107,7 +108,7 @@ def with_api_defaults(module: str, arguments: t.Mapping[str, t.Any], api: t.Mapp
     return _shielded_from_the_shell(module, options, api[HOME_KEY]) if HOME_KEY in api else options
 
 
-def _shielded_from_the_shell(module: str, options: Values, home: str) -> Values:
+def _shielded_from_the_shell(module: Target, options: Values, home: str) -> Values:
     """Return a playbook's options, so that the shell supplies neither another cluster's token nor `*_SKIP_VERIFY`."""
     shielded = dict(options)
     takes_token = "token" in API_OPTIONS.get(module, CONNECTION_OPTIONS)
@@ -182,6 +183,29 @@ def run_module(action: ActionBase, values: Values, module: str, tolerate: bool =
     if result.get("failed") and not tolerate:
         raise RaftError(result["msg"], *symptoms.of_result(result))
     return {name: value for name, value in result.items() if name != "invocation"}
+
+
+def run_for_step(action: ActionBase, values: Values, target: Target, tolerate: bool = False, **options: t.Any) -> t.Any:
+    """Run a module, or call a function, as `RunModule` describes. Call `use_controller` first."""
+    if isinstance(target, str):
+        return run_module(action, values, target, tolerate, **options)
+    with _surroundings_of_a_module(action):
+        return Connection.of(options, bool(action._task.check_mode), action._display.warning).call(target)
+
+
+@contextlib.contextmanager
+def _surroundings_of_a_module(action: ActionBase) -> t.Iterator[None]:
+    """Give this process the task's `environment` and a module's working directory for a while."""
+    environment = dict(os.environ)
+    directory = os.getcwd()
+    try:
+        os.environ.update({name: str(value) for name, value in internals.task_environment(action).items()})
+        os.chdir(action._loader.get_basedir())
+        yield
+    finally:
+        os.chdir(directory)
+        os.environ.clear()
+        os.environ.update(environment)
 
 
 def _describe_failure(module: str, result: Values) -> str:

@@ -56,7 +56,7 @@ def generate_seal_key(check_mode: bool, dest: str, like: str = "", force: bool =
 
 
 def sync_result(result: t.Mapping[str, t.Any]) -> None:
-    """Sync what Ansible's module file or copy has changed."""
+    """Sync what Ansible's module file has changed."""
     path = result.get("dest") or result.get("path")
     if path and result.get("changed"):
         durable.sync_with_parents(path)

@@ -15,7 +15,7 @@ from ansible.plugins.loader import filter_loader, lookup_loader, test_loader
 from .forked import PACKAGES, can_fork
 
 # These run for each server.
-MODULES = ("raft_gate", "raft_info", "raft_join", "raft_unseal")
+MODULES = ("raft_gate", "raft_join", "raft_unseal")
 
 
 def preload() -> None:

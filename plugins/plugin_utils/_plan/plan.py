@@ -123,19 +123,3 @@ def kept(plan: PlanT) -> PlanT:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
     dropped = ("made", "warnings", "changed", "failed", "deprecations", "exception", "ansible_facts", "begun")
     return t.cast(PlanT, {name: value for name, value in plan.items() if name not in dropped})
-
-
-# The names of some keys up to version 0.4.0. A user's copy of a playbook would skip its plays without them.
-RELEASED_KEYS = {
-    "managed_hosts": "ours",
-    "unmanaged_hosts": "others",
-    "all_hosts": "everybody",
-    "play_urls": "here",
-    "summary": "said",
-}
-
-
-def with_released_keys(result: ModuleResult) -> ModuleResult:
-    """Return a step's result, with each renamed key also under its old name."""
-    aliases = {old_name: result[name] for name, old_name in RELEASED_KEYS.items() if name in result}
-    return {**result, **aliases}

@@ -13,9 +13,9 @@ import typing as t
 
 from ...module_utils._base.next_steps import NextStep
 from ...module_utils._base.overrides import Check
+from .connection import RunModule
 from .inventory.overrides import OVERRIDE_VARIABLES
 from .inventory.variables import COMMON_VARIABLES
-from .modules import RunModule
 
 InputsT = t.TypeVar("InputsT")  # This is always RunInputs, whose file imports this one.
 FeaturePlan = t.Any  # This is Plan, or a feature's extension of it.

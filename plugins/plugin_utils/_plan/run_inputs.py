@@ -278,8 +278,6 @@ class RunInputs:
     @property
     def applies_config(self) -> bool:
         """Return whether the playbook applies holdfast_config. Those that only share the plays of build do not."""
-        if self.variables.text("_hf_part_of"):  # A user's copy of 0.4.0's upgrade.yml sets this for its build.
-            return False
         return "holdfast_config" in self.playbook.variables
 
     @functools.cached_property

@@ -47,35 +47,13 @@ SHARED_STEPS: dict[str, Step[RunInputs]] = {
     "find_logs": Step(failure.find_logs),
     "fail": Step(failure.fail),
 }
-# Step names of earlier versions. Each means the first of its new names that the playbook has, or else does nothing.
-RELEASED_STEPS = {
-    "plan": (),
-    "verify": ("plan_rollback", "plan_repair", "plan_joins", "plan_token"),
-    "end": (
-        "check_members",
-        "instruct_key_holders",
-        "list_controller_files",
-        "list_snapshot_keys",
-        "prove_keys",
-        "report_restore",
-        "report_snapshot",
-        "wait_for_leader",
-    ),
-    "rescue": ("find_logs",),
-    "ports": ("check_ports",),
-    "report_adoption": ("check_result",),
-}
-RELEASED_STAGES = {"plan": Stage.PLAN, "verify": Stage.REVISE}
 
 
 def find_step(playbook: Playbook[RunInputs], name: str) -> Step[RunInputs]:
     """Return a playbook's step. Raise RaftError if it has no such step."""
     steps = {**SHARED_STEPS, **playbook.steps}
-    for candidate in (name, *RELEASED_STEPS.get(name, ())):
-        if candidate in steps:
-            return steps[candidate]
-    if name in RELEASED_STEPS:
-        return Step(_add_nothing, RELEASED_STAGES.get(name))
+    if name in steps:
+        return steps[name]
     raise RaftError(f"The playbook {playbook.name} has no step {name}. Use one of these: {', '.join(steps)}")
 
 

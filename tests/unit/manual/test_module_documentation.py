@@ -41,8 +41,10 @@ def without_sample(returns: dict[str, t.Any], place: str = "") -> list[str]:
 @pytest.mark.parametrize("name", [name for name in MODULES if name != "api_action"])
 def test_a_module_is_documented(name: str) -> None:
     found = documented()[PREFIX + name]
-    assert found["doc"]["seealso"]
     assert without_sample(found["return"] or {}) == []
+    if found["doc"]["short_description"].startswith("Internal. "):
+        return
+    assert found["doc"]["seealso"]
     options = found["doc"]["options"]
     names = {alias for option, about in options.items() for alias in (option, *about.get("aliases", []))}
     examples = [task[PREFIX + name] for task in yaml.safe_load(found["examples"]) if PREFIX + name in task]

@@ -9,17 +9,13 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import migration_step
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_quorum import steps as recover_quorum
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import steps as restore
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import SETTINGS, known
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import with_released_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS, find_playbook
 
 INCLUDES = ("ansible.builtin.import_playbook", "ansible.builtin.import_tasks", "ansible.builtin.include_tasks")
 PLAN_MODULE = "holdfast.raft.cluster_plan"
-ONLY_IN_RELEASED_COPIES = {"wait_for_leader"}
 READ_ONLY = {"status", "snapshot", "drill", "export_config"}
 ENDING_SERVICE = {"seal", "clean", "decommission"}
 
@@ -71,7 +67,7 @@ def test_a_playbook_calls_exactly_its_declared_steps(name):
     calls = {first_call, *filter(None, later_calls)}
     for playbook, step in calls:
         assert step in {*PLAYBOOKS[playbook].steps, *runner.SHARED_STEPS}, f"{playbook} does not declare {step}"
-    assert set(PLAYBOOKS[name].steps) - ONLY_IN_RELEASED_COPIES <= {step for _playbook, step in calls}
+    assert set(PLAYBOOKS[name].steps) <= {step for _playbook, step in calls}
 
 
 @pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - READ_ONLY - ENDING_SERVICE))
@@ -111,19 +107,9 @@ def test_unknown_names_are_refused():
         runner.find_step(PLAYBOOKS["build"], "plan_repair")
 
 
-def test_released_step_names_keep_their_meaning():
-    assert runner.find_step(PLAYBOOKS["restore"], "verify").function is restore.plan_repair
-    assert runner.find_step(PLAYBOOKS["recover_quorum"], "end").function is recover_quorum.check_members
-    assert runner.find_step(PLAYBOOKS["seal"], "end").function(None, None, {}) == {}
-    declared = {step for playbook in PLAYBOOKS.values() for step in (*playbook.steps, *runner.SHARED_STEPS)}
-    assert {step for steps in runner.RELEASED_STEPS.values() for step in steps} <= declared
-
-
-def test_renamed_keys_keep_their_released_names():
-    assert with_released_keys({"all_hosts": ["n1"], "everybody": []}) == {"all_hosts": ["n1"], "everybody": ["n1"]}
-
-
 @pytest.mark.parametrize("playbook", PLAYBOOKS)
 def test_the_documented_steps_have_their_stages(playbook):
-    stages = {"read": Stage.READ, "plan": Stage.PLAN, "verify": Stage.REVISE, "show": None, "end": None}
+    stages = {"read": Stage.READ, "plan": Stage.PLAN, "show": None}
+    if "plan" not in PLAYBOOKS[playbook].steps:
+        del stages["plan"]
     assert {name: runner.find_step(PLAYBOOKS[playbook], name).stage for name in stages} == stages

@@ -14,7 +14,6 @@ PACKAGE = "ansible_collections.holdfast.raft.plugins.plugin_utils"
 FEATURES = ROOT / "plugins/plugin_utils/_features"
 YAML_FILES = [path for folder in ("playbooks", "roles") for path in (ROOT / folder).rglob("*.yml")]
 PRIVATE_NAME = r"_(?:hf|holdfast)_\w+"
-ONLY_IN_RELEASED_COPIES = {"_hf_part_of"}
 # The other playbooks end with the summary and the closing check of `status`.
 SELF_CONTAINED = sorted({path.parent.name for path in FEATURES.glob("*/playbooks.py")} - {"status"})
 
@@ -26,7 +25,7 @@ def find(pattern, paths):
 
 
 def names_read_in(folder):
-    return find(rf"""["']({PRIVATE_NAME})["']""", folder.rglob("*.py")) - ONLY_IN_RELEASED_COPIES
+    return find(rf"""["']({PRIVATE_NAME})["']""", folder.rglob("*.py"))
 
 
 def names_set_in(paths):
@@ -70,7 +69,7 @@ def test_the_playbooks_of_a_feature_register_the_results_that_it_reads(feature):
 
 
 def test_every_private_variable_that_a_playbook_reads_is_set():
-    assert find(rf"\b{PRIVATE_NAME}", YAML_FILES) - names_set_in(YAML_FILES) - ONLY_IN_RELEASED_COPIES == set()
+    assert find(rf"\b{PRIVATE_NAME}", YAML_FILES) - names_set_in(YAML_FILES) == set()
 
 
 def test_every_declared_key_is_written():

@@ -226,7 +226,7 @@ CONSENTS = {
     "raft_dump force": "overwrite_file",
     "raft_peer force": "unhealthy_voters",
     "raft_rekey force": "running_rekey",
-    "raft_snapshot force restored": "forced",
+    "raft_snapshot force restored": "allows_other_keys",
     "raft_snapshot force": "overwrite_file",
 }
 

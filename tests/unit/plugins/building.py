@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A helper that calls raft_preflight for the fake cluster, as the build playbook does."""
+"""A helper that calls preflight for the fake cluster, as the build playbook does."""
 
 from __future__ import annotations
 
@@ -9,16 +9,17 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.modules import raft_preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.preflight import preflight
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 
 IDS = ("n1", "n2", "n3")
 LEADER_LAST = ["n2", "n3", "n1"]
 
 
 class Build:
-    """The raft_preflight inputs for a build of the lab's servers."""
+    """The preflight inputs for a build of the lab's servers."""
 
     def __init__(self, lab: Lab, cluster: FakeCluster, directory: pathlib.Path) -> None:
         self.lab, self.cluster = lab, cluster
@@ -43,7 +44,7 @@ class Build:
         place = {"shares_file": str(self.keys), "token_file": str(self.keys)}
         params = {"ca_cert": self.ca, "timeout": 5, "hosts": list(self.hosts.values()), **place, **self.options}
         params["url"] = [entry["url"] for entry in self.hosts.values()]
-        return run_module(raft_preflight.main, params, check)
+        return run_module(StepFunction(preflight).main, params, check)
 
     def refused(self) -> str:
         """Return the error message, and assert that no request could have changed a server."""

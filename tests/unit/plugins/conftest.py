@@ -84,6 +84,8 @@ def _run_once(main: t.Callable[[], None], params: dict[str, t.Any], check: bool 
 
     for lab in Lab.running:
         lab.secrets.clear()
+    if hasattr(main, "function"):  # It is a StepFunction.
+        return main.run(params, check)
     arguments = {"ANSIBLE_MODULE_ARGS": {**params, "_ansible_check_mode": check, "_ansible_diff": True}}
     with ExitStack() as stack:
         stack.enter_context(mock.patch.object(basic, "_ANSIBLE_ARGS", json.dumps(arguments).encode()))

@@ -11,15 +11,17 @@ import time
 import types
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup import history, record
 from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job, job_state
-from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch, snapshot_history
+from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.snapshot_fetch import with_commands
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_snapshot_site import HOUR, ID, NOW, Site
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, run_step, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 SCHEDULE = {"to": ":s3:backups"}
 SNAPSHOT_FACTS = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 1, "secret_threshold": 1}
@@ -37,18 +39,18 @@ class Side:
     may_read_record: bool = True
     standbys: tuple[str, ...] = ()
 
-    def module(self, name, tolerate=False, **options):
+    def module(self, target, tolerate=False, **options):
+        name, _options = named(target, options)
         if name == "raft_snapshot":
             return SNAPSHOT_FACTS
-        if name == "raft_info":
+        if name in ("raft_info", "statuses"):
             node = {"url": f"https://{self.host}:8200", "cluster_id": ID, "reachable": True, "is_leader": True}
             node["leader_address"] = node["url"]
             standbys = [{**node, "url": f"https://{host}:8200", "is_leader": False} for host in self.standbys]
-            return {"nodes": [node, *standbys]}
+            return [node, *standbys] if name == "statuses" else {"nodes": [node, *standbys]}
         if not self.may_read_record:
-            return {"failed": True, "msg": "permission denied"}
-        params = {"started": "", "remembered": [], **options}
-        return snapshot_history.run(types.SimpleNamespace(params=params, check_mode=False, leader=lambda: self))
+            raise RaftError("permission denied")
+        return target(types.SimpleNamespace(check_mode=False, leader=lambda: self))
 
     def get(self, path):
         return types.SimpleNamespace(data=self.site.request("GET", path)["data"])
@@ -73,7 +75,7 @@ class World:
         monkeypatch.setattr(time, "time", lambda: self.now)
         monkeypatch.setattr(os, "fsync", lambda _descriptor: None)
         monkeypatch.setattr(job.shutil, "disk_usage", lambda _path: types.SimpleNamespace(free=10**12, total=10**12))
-        monkeypatch.setattr(snapshot_history.module_base, "cluster_of", lambda module: module)
+        monkeypatch.setattr(module_base, "cluster_of", lambda module: module)
         monkeypatch.setattr(show, "show", lambda *_arguments: {"key_fault": ""})
         self.live = self.new_side(self.new_directory(), self.new_directory())
         self.build(self.live, initialized=False)
@@ -264,7 +266,9 @@ class World:
         return planned["summary"][0].split()[-1], " ".join(planned["warnings"])
 
     def _plan_rebuild(self, side, **variables):
-        def without_servers(name, **_options):
+        def without_servers(name, **options):
+            if named(name, options)[0] == "statuses":
+                return []
             return SNAPSHOT_FACTS if name == "raft_snapshot" else {"nodes": []}
 
         run = self.plan(side, "rebuild", **variables)

@@ -22,10 +22,10 @@ OPTIONS = {
     "raft_rekey": {"rotate_root_key": True, "allow_ephemeral": True},
     "raft_gate": {"allow_damage": True, "leave_sealed": True},
     "raft_unseal": {"wait": False},
-    "raft_preflight": {"older_certificates": True, "allow_ephemeral": True},
+    "preflight": {"older_certificates": True, "allow_ephemeral": True},
     "holdfast_node": {"audit_log_days": 7},
 }
-TAKES_KEYS = ("raft_join", "raft_snapshot", "raft_dump", "raft_preflight")
+TAKES_KEYS = ("raft_join", "raft_snapshot", "raft_dump", "preflight")
 KEY_OPTIONS = ("shares", "shares_file", "shares_command")
 # The errors that an option is meant to lift.
 LIFTED_BY = {
@@ -61,7 +61,7 @@ NEEDS_REAL_RUN = {
     "holdfast_node": "this server keeps its unit",
 }
 # These modules are slower, and have no separate code for check mode. One more run covers both paths.
-ONE_REPEAT = ("raft_preflight", "holdfast_node")
+ONE_REPEAT = ("preflight", "holdfast_node")
 
 are_repeated = False  # Tests with real servers also use `run_module`.
 

@@ -166,8 +166,6 @@ def test_the_api_modules_hide_only_secrets(lab: Lab, tmp_path: pathlib.Path, mon
         task("text", "raft_snapshot", **{**restore, "seal": "{{ seal | to_json }}\n"}),
         task("unknown option", "raft_snapshot", **restore, seals="{{ seal }}"),
         task("wrong type", "raft_snapshot", **restore, force="perhaps"),
-        task("convert", "migration_convert", path=missing, to="openbao", seal="{{ seal }}"),
-        task("preflight", "raft_preflight", audit_devices="{{ devices }}", timeout="long"),
         {**task("job", "snapshot_job", state="absent", cluster_name="production"), "check_mode": True},
     ]
     defaults = {"url": [server.url], "ca_cert": str(lab.tls / "ca.pem"), "token": cluster.token}
@@ -177,5 +175,5 @@ def test_the_api_modules_hide_only_secrets(lab: Lab, tmp_path: pathlib.Path, mon
     assert "audit backend failed test message" in run.results["rejected"]["msg"]
     assert run.results["rejected"]["enabled"] == []
     assert "seals" in run.results["unknown option"]["msg"]
-    for name in ("restore", "empty", "text", "convert"):
+    for name in ("restore", "empty", "text"):
         assert missing in run.results[name]["msg"]

@@ -14,13 +14,13 @@ from unittest import mock
 import pytest
 from framework import ROOT
 
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.preflight import preflight
 from ansible_collections.holdfast.raft.plugins.modules import (
     mount_info,
     raft_gate,
     raft_info,
     raft_join,
     raft_peer,
-    raft_preflight,
     raft_seal,
     raft_snapshot,
     raft_step_down,
@@ -31,6 +31,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.configure 
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 
 OPERATIONS = {"GET": "read", "PUT": "update", "POST": "update", "DELETE": "delete"}
 SUDO = {"sys/seal", "sys/step-down", "sys/audit"}
@@ -93,9 +94,9 @@ class Work:
         hosts = [
             {"host": name, "node_id": name, "url": url, "restart": name == "n2", **about} for name, url in urls.items()
         ]
-        self.run(raft_preflight, hosts=hosts, shares=seal.shares)
+        self.run(StepFunction(preflight), hosts=hosts, shares=seal.shares)
         self.run(
-            raft_preflight,
+            StepFunction(preflight),
             hosts=hosts,
             shares=seal.shares,
             installs=False,

@@ -105,7 +105,7 @@ def test_the_operator_chooses_if_a_namespace_has_its_own_seal(lab, playbook, ins
     info = run_module(raft_info.main, lab.params(cluster))
     info["observed"].update(seals)
     seen = {"server": "OpenBao 2.6.2", "has_data": True, "gains_standby_default": True, **inspection}
-    servers = Servers(raft_preflight={**JUDGED, "versions": ["2.6.2"]}, raft_info=info)
+    servers = Servers(preflight={**JUDGED, "versions": ["2.6.2"]}, raft_info=info)
     with pytest.raises(RaftError, match=error) if error else contextlib.nullcontext():
         step(playbook, "plan")(run_inputs(playbook, hosts={"n3": {"_holdfast_node_seen": seen}}), servers, {})
 

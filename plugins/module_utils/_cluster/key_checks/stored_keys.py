@@ -9,8 +9,6 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule
-
 from ..._base.errors import KeyStoreError
 from ..._http.client import Client
 from .. import module_base
@@ -27,7 +25,7 @@ def options() -> module_base.Spec:
     }
 
 
-def verify(module: AnsibleModule, leader: t.Callable[[], Client], may_begin_rekey: bool) -> dict[str, object]:
+def verify(module: module_base.Caller, leader: t.Callable[[], Client], may_begin_rekey: bool) -> dict[str, object]:
     """Try the keys that the module's options name on the cluster. A key that cannot be read is reported as unproven."""
     shares = []
     seal_keys = []

@@ -36,7 +36,7 @@ from .metadata import Snapshot, SnapshotContents, read_snapshot
 Report = t.Dict[str, t.Any]
 MAX_LOGINS = 20
 MAX_NAMES = 10
-# It ends a refusal that only needs the operator's consent.
+Options = t.Mapping[str, t.Any]  # the values of SPEC
 SPEC: module_base.Spec = {
     "leave_behind": {"type": "list", "elements": "str", "default": []},
     "converter": {"type": "path"},
@@ -56,9 +56,14 @@ class Converter:
 
     @classmethod
     def of(
-        cls, module: AnsibleModule, contents: SnapshotContents, target: Product, tokens: t.Sequence[str | None]
+        cls,
+        module: module_base.Caller,
+        contents: SnapshotContents,
+        target: Product,
+        tokens: t.Sequence[str | None],
+        options: Options,
     ) -> Converter:
-        """Collect the converter's input from a module's options.
+        """Collect the converter's input from the caller's keys and the `options` of SPEC.
 
         `tokens` and the key file's root token stay valid in the result.
         """
@@ -71,15 +76,15 @@ class Converter:
         if contents.seal_type == "shamir":
             secrets["keys_base64"] = contents.prove(shares)
         else:
-            secrets["seal"] = _seal(params, contents)
+            secrets["seal"] = _seal(options, contents)
         secrets["tokens"] = kept_tokens
-        if not params["converter"]:
+        if not options["converter"]:
             # On the controller, the action plugin installs the program and runs the module again.
             raise Refused(
                 f"converting {contents.path} needs the program holdfast. Name it with the option converter",
                 needs_converter=True,
             )
-        return cls(params["converter"], target, params["leave_behind"], secrets)
+        return cls(options["converter"], target, options["leave_behind"], secrets)
 
     def run(self, source: str, dest: str = "", target_version: str = "") -> Report:
         """Convert `source` to `dest`, or only examine it without `dest`.
@@ -131,7 +136,7 @@ def if_needed(
     parent_dir = snapshot_dir if os.access(snapshot_dir, os.W_OK) else None
     with tempfile.TemporaryDirectory(prefix=".snapshot-", dir=parent_dir) as directory:
         copy = os.path.join(directory, "converted.snap")
-        converter = Converter.of(module, snapshot.contents, target, [leader.settings.token])
+        converter = Converter.of(module, snapshot.contents, target, [leader.settings.token], module.params)
         report = converter.run(snapshot.file, copy, try_node(leader).version)
         if reason := refusal(report):
             reasons = "; ".join([*describe(report), reason])
@@ -148,7 +153,7 @@ def _refuse(module: AnsibleModule, leader: Client, snapshot: Snapshot, target: P
     """
     details = {}
     try:
-        converter = Converter.of(module, snapshot.contents, target, [leader.settings.token])
+        converter = Converter.of(module, snapshot.contents, target, [leader.settings.token], module.params)
         report = converter.run(snapshot.file, target_version=try_node(leader).version)
         lines = [*describe(report), refusal(report)]
         preview = "; ".join(line for line in lines if line)

@@ -34,13 +34,13 @@ SNAPSHOT_POLICY = "holdfast-snapshot"
 STATIC_ROLES = {"database": "static-roles/", "ldap": "static-role/"}
 
 
-def contents(reader: Reader, without: t.Collection[str]) -> list[str]:
+def contents(reader: Reader) -> list[str]:
     """Return the mounts and policies that neither the server nor the playbooks have created for their own use."""
     policies = []
     for name in reader.keys("sys/policies/acl"):
         if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-"):
             policies.append(f"policy {name}")
-    mounts = [path for path in mounts_of(reader) if path not in (*BUILT_IN_MOUNTS, *without)]
+    mounts = [path for path in mounts_of(reader) if path not in BUILT_IN_MOUNTS]
     return mounts + policies
 
 

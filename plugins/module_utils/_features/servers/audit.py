@@ -10,17 +10,16 @@ import contextlib
 import json
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule
-
 from ..._base import overrides
 from ..._base.errors import Forbidden, Refused
 from ..._base.products import HOLDFAST, KINDS, OPENBAO, Product
 from ..._cluster import audit
 from ..._cluster.audit import Device
+from ..._cluster.module_base import Caller
 from ..._cluster.raft.restart_check import ClusterObservation
 from ..._cluster.session import Cluster
 from .installation import kind_to_install
-from .work import is_overridden
+from .request import Request
 
 # The result `audit_blocks` of holdfast_node by node ID, for the inspected hosts that have data.
 Blocks = t.Mapping[str, t.Mapping[str, t.Sequence[str]]]
@@ -82,15 +81,16 @@ def check_uncompared(blocks: Blocks) -> None:
         )
 
 
-def check_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObservation, changing: bool) -> None:
+def check_devices(
+    module: Caller, request: Request, cluster: Cluster, observed: ClusterObservation, changing: bool
+) -> None:
     """Refuse an audit device that conflicts with an enabled one, before a server starts with it."""
-    params = module.params
-    wanted = audit.devices_in(json.loads(params["audit_devices"]))
-    product = KINDS[kind_to_install(params["servers"], ())]
+    wanted = audit.devices_in(json.loads(request.audit_devices or "{}"))
+    product = KINDS[kind_to_install(request.servers, ())]
     if all(device.declare for device in wanted) and (product == HOLDFAST or not changing):
         return
     audit_blocks = {}
-    for entry in params["hosts"]:
+    for entry in request.hosts:
         if entry["state"] and entry["audit_blocks"]:
             audit_blocks[entry["node_id"]] = entry["audit_blocks"]
     leader = observed.view.leader if observed.view else None
@@ -100,7 +100,7 @@ def check_devices(module: AnsibleModule, cluster: Cluster, observed: ClusterObse
             enabled = cluster.leader().get("sys/audit").data
     if leader is None or enabled is None:
         if product == OPENBAO:
-            with overrides.checking(overrides.AUDIT_CONFLICT, is_overridden(params, overrides.AUDIT_CONFLICT)):
+            with overrides.checking(overrides.AUDIT_CONFLICT, overrides.AUDIT_CONFLICT.name in request.override):
                 check_uncompared(audit_blocks)
         return
     for warning in compare(wanted, product, enabled, audit_blocks, leader.node_id):

@@ -18,18 +18,19 @@ from ..._cluster.models import Node
 from ..._host.pki import ca_checks, store
 from ..._http.client import Settings
 from ..._http.failures import TLS_OPTIONS, describe_origins
+from .request import HostFacts, Request
 from .work import UNCHANGED
 
 
-def check_ca(params: dict[str, t.Any], settings: Settings) -> None:
+def check_ca(request: Request, settings: Settings) -> None:
     """Raise Refused if the controller's CA is not the cluster's, unless the run replaces it."""
-    if not params["ca_cert"] or params["new_ca"]:
+    if not settings.ca_cert or request.new_ca:
         return
-    if params["installs_ca"]:
-        ca = ca_checks.ControllerCa(params["ca_cert"], params["ca_key"] or "", params["ca_common_name"])
-        certificates = [_host_certificates(entry, params) for entry in params["hosts"]]
+    if request.installs_ca:
+        ca = ca_checks.ControllerCa(settings.ca_cert, request.ca_key, request.ca_common_name)
+        certificates = [_host_certificates(entry, request) for entry in request.hosts]
         ca_checks.check(ca, certificates, settings.proxy)
-    elif hosts := [entry["host"] for entry in params["hosts"] if entry["ca"]]:
+    elif hosts := [entry["host"] for entry in request.hosts if entry["ca"]]:
         raise Refused(
             f"{', '.join(hosts)}: the server has a CA file, which this run would remove{_ca_origin(settings)}; "
             f"{UNCHANGED}. Set holdfast_ca_cert to a file with the CA's certificate"
@@ -54,42 +55,42 @@ def check_rejections(nodes: t.Iterable[Node], settings: Settings, address_advice
         raise Refused(f"{errors[0]}; {UNCHANGED}. If that value is for another cluster, unset it. Otherwise correct it")
 
 
-def check_certificates(params: dict[str, t.Any]) -> bool:
+def check_certificates(request: Request, ca_cert: str) -> bool:
     """Return whether the run will issue or renew certificates.
 
     Raises Refused if a required certificate is missing, or is older than the one on the host.
     """
-    options = params["pki"]
+    options = request.pki or {}
     try:
         due = store.due(options) if options else {}
     except MissingLibrary:
         raise
     except RaftError as exc:
         raise Refused(f"{exc}; {UNCHANGED}") from None
-    if not params["certificate_dir"]:
+    if not request.certificate_dir:
         return bool(due)
 
-    present = [entry for entry in params["hosts"] if entry["present"]]
-    if not params["installs"]:
+    present = [entry for entry in request.hosts if entry["present"]]
+    if not request.installs:
         # Such a run gives no certificate to a host that does not already have one from us.
         present = [entry for entry in present if entry["certificate"]]
-    supplied = [_host_certificates(entry, params) for entry in present if entry["tls_cert"] or not options]
+    supplied = [_host_certificates(entry, request) for entry in present if entry["tls_cert"] or not options]
     ca_checks.check_there(supplied)
 
-    if not params["new_ca"]:
+    if not request.new_ca:
         reissued = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
         new_keys = bool(options) and boolean(options.get("new_keys") or False)
-        certificates = [_host_certificates(entry, params) for entry in present]
-        with overrides.checking(overrides.OLDER_CERTIFICATES, params["older_certificates"]):
-            ca_checks.check_newest(params["ca_cert"] or "", certificates, reissued, new_keys)
+        certificates = [_host_certificates(entry, request) for entry in present]
+        with overrides.checking(overrides.OLDER_CERTIFICATES, request.older_certificates):
+            ca_checks.check_newest(ca_cert, certificates, reissued, new_keys)
     return bool(due)
 
 
-def _host_certificates(entry: dict[str, t.Any], params: dict[str, t.Any]) -> ca_checks.HostCertificates:
-    directory = params["certificate_dir"]
-    certificate_file = entry["tls_cert"] or ""
-    key_file = entry["tls_key"] or ""
-    if directory and entry["host"] not in params["own_certificates"]:
+def _host_certificates(entry: HostFacts, request: Request) -> ca_checks.HostCertificates:
+    directory = request.certificate_dir
+    certificate_file = entry["tls_cert"]
+    key_file = entry["tls_key"]
+    if directory and entry["host"] not in request.own_certificates:
         certificate_file = certificate_file or os.path.join(directory, f"{entry['host']}.pem")
         key_file = key_file or os.path.join(directory, f"{entry['host']}.key")
     return ca_checks.HostCertificates(

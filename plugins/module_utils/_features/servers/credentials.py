@@ -9,17 +9,17 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule
-
 from ..._base.errors import KeyStoreError, RaftError, Refused
 from ..._base.symptoms import DENIED, HAS_KEYS
 from ..._cluster import module_base
+from ..._cluster.module_base import Caller
 from ..._cluster.seal import init as seal_init
 from ..._cluster.seal import pgp
 from ..._cluster.seal.key_parser import share_bytes, shares_in, token_in
 from ..._cluster.seal.key_store import CHECK_MOUNTS, CommandKeyStore, FileKeyStore
 from ..._http.client import Settings
-from .work import UNCHANGED, Host, Work
+from .request import Request
+from .work import UNCHANGED, Work
 
 
 def shares_problem(work: Work, shares: t.Sequence[str], place: str) -> str:
@@ -83,13 +83,14 @@ class Keys(t.NamedTuple):
     interrupted: bool = False
 
 
-def check_init(params: dict[str, t.Any], hosts: list[Host]) -> None:
+def check_init(module: Caller, request: Request) -> None:
     """Raise Refused if raft_bootstrap would fail to initialise a new cluster or to store its keys."""
+    params = module.params
     try:
-        public_keys = [pgp.public_key(path) for path in params["pgp_key_files"] or ()]
-        seal_init.check_numbers(len(public_keys) or params["secret_shares"], params["secret_threshold"])
-        if public_keys and params["share_dir"]:
-            pgp.check_place(params["share_dir"], params["pgp_key_files"], params["allow_ephemeral"])
+        public_keys = [pgp.public_key(path) for path in request.pgp_key_files or ()]
+        seal_init.check_numbers(len(public_keys) or request.secret_shares, request.secret_threshold)
+        if public_keys and request.share_dir:
+            pgp.check_place(request.share_dir, request.pgp_key_files or [], request.allow_ephemeral)
         stored_shares = []
         if params["shares_command"]:
             stored_shares = shares_in(CommandKeyStore(params["shares_command"]).read())
@@ -97,27 +98,26 @@ def check_init(params: dict[str, t.Any], hosts: list[Host]) -> None:
         raise Refused(
             f"no server is initialised, and a new cluster cannot be initialised: {exc}; {UNCHANGED}"
         ) from None
-    if stored_shares and not params["ha_storage"]:
+    if stored_shares and not request.ha_storage:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never "
             f"overwritten. {CHECK_MOUNTS}. Otherwise the keys may be another cluster's; {UNCHANGED}",
             HAS_KEYS,
         )
-    if params["shares_file"] and all(host.present for host in hosts):
-        key_store = FileKeyStore(params["shares_file"], params["allow_ephemeral"])
-        if params["ha_storage"] and shares_in(key_store.read()):
+    if params["shares_file"] and all(host["present"] for host in request.hosts):
+        key_store = FileKeyStore(params["shares_file"], request.allow_ephemeral)
+        if request.ha_storage and shares_in(key_store.read()):
             return  # the keys may belong to the database, which cannot be checked until a server runs
         obstacle = key_store.obstacle()
         if obstacle:
             raise Refused(f"no server is initialised, and {obstacle}; {UNCHANGED}", HAS_KEYS)
 
 
-def read_settings(module: AnsibleModule) -> tuple[Settings, str]:
+def read_settings(module: Caller, urls: t.Sequence[str]) -> tuple[Settings, str]:
     """Return the connection settings and the error from reading the token, if any.
 
     Unauthenticated requests work either way.
     """
-    urls = [entry["url"] for entry in module.params["hosts"]]
     try:
         return module_base.settings_of(module, needs_token=False, extra_urls=urls), ""
     except KeyStoreError as exc:
@@ -126,7 +126,7 @@ def read_settings(module: AnsibleModule) -> tuple[Settings, str]:
     return module_base.settings_of(module, needs_token=False, extra_urls=urls), problem
 
 
-def read_keys(module: AnsibleModule) -> Keys:
+def read_keys(module: Caller) -> Keys:
     """Read the unseal keys from their file, command or option.
 
     This includes keys that an interrupted run left in `PATH.pending`.
@@ -143,7 +143,7 @@ def read_keys(module: AnsibleModule) -> Keys:
     return Keys(shares)
 
 
-def _pending_keys(module: AnsibleModule, path: str) -> Keys:
+def _pending_keys(module: Caller, path: str) -> Keys:
     """Read what an interrupted run has left of the key file `path`, which does not exist."""
     key_store = FileKeyStore(path)
     content = key_store.read()
@@ -157,7 +157,7 @@ def _pending_keys(module: AnsibleModule, path: str) -> Keys:
     return Keys(shares, problem, token, interrupted)
 
 
-def key_source(module: AnsibleModule) -> str:
+def key_source(module: Caller) -> str:
     params = module.params
     if params["shares_file"]:
         return str(params["shares_file"])

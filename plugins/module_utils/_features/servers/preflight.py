@@ -10,8 +10,6 @@ import dataclasses
 import os
 import typing as t
 
-from ansible.module_utils.basic import AnsibleModule
-
 from ..._base import overrides
 from ..._base.errors import (
     Forbidden,
@@ -26,6 +24,7 @@ from ..._cluster import module_base, token
 from ..._cluster.anonymous import cut_off, find_other_programs
 from ..._cluster.key_checks import shares as share_checks
 from ..._cluster.models import Node
+from ..._cluster.module_base import Caller
 from ..._cluster.raft.restart_check import ClusterObservation, observe
 from ..._cluster.seal.health import seal_errors
 from ..._cluster.seal.unseal import SHAMIR, opens_by_restart
@@ -33,12 +32,12 @@ from ..._cluster.session import Cluster, read_nodes
 from ..status import info
 from . import audit as audit_checks
 from . import certificates, credentials, data_format, installation, members, seal
+from .request import HostFacts, Request
 from .work import (
     UNCHANGED,
     Host,
     Work,
     common_seal_type,
-    is_overridden,
     is_silent,
     leader_among,
     work_of,
@@ -49,24 +48,25 @@ HOST_FIELDS = ("host", "node_id", "url", "non_voter", "present", "running", "sta
 ELECTION_WAIT_S = 15.0
 
 
-def preflight(module: AnsibleModule) -> Preflight:
-    """Return the result of raft_preflight. Raise Refused if the run could not complete."""
+def preflight(module: Caller, request: Request) -> Preflight:
+    """Return the work of a run, and change nothing. Raise Refused if the run could not complete."""
+    module_base.mask(module, filter(None, [request.audit_devices]))
     installation.check_libraries()
-    run = PlannedRun(module)
+    run = PlannedRun(module, request)
     run.read_servers()
     run.check_installation()
-    certificates.check_ca(module.params, run.settings)
-    run.certificates_due = certificates.check_certificates(module.params)
+    certificates.check_ca(request, run.settings)
+    run.certificates_due = certificates.check_certificates(request, run.settings.ca_cert or "")
     run.work = work_of(run.hosts, run.nodes, no_ca=run.lacks_ca)
     run.read_keys()
     run.postpone_restarts()
     run.plan_recovery()
-    if module.params["installs"]:
-        seal.check_seal(module, list(run.nodes.values()), run.settings)
+    if request.installs:
+        seal.check_seal(module, request, list(run.nodes.values()), run.settings)
 
     if not run.work.initialized:
-        installation.check_oldest(module.params["servers"])
-        credentials.check_init(module.params, run.hosts)
+        installation.check_oldest(request.servers)
+        credentials.check_init(module, request)
     elif run.work.restarting or not run.keys.interrupted:  # raft_bootstrap explains an interrupted initialisation.
         credentials.check_shares(run.work, run.leave_sealed, run.shares_problem)
         run.read_membership()
@@ -82,17 +82,17 @@ def preflight(module: AnsibleModule) -> Preflight:
 class PlannedRun:
     """The state that the steps of `preflight` share. Each check raises Refused if the run could not complete."""
 
-    def __init__(self, module: AnsibleModule) -> None:
+    def __init__(self, module: Caller, request: Request) -> None:
         self.module = module
-        self.params = module.params
-        self.hosts = [_host(entry) for entry in self.params["hosts"]]
+        self.request = request
+        self.hosts = [_host(entry) for entry in self.request.hosts]
         self.urls = [host.url for host in self.hosts]
-        self.leave_sealed: bool = self.params["leave_sealed"]
-        self.settings, self.token_problem = credentials.read_settings(module)
+        self.leave_sealed: bool = self.request.leave_sealed
+        self.settings, self.token_problem = credentials.read_settings(module, self.urls)
 
-        ca_cert = self.params["ca_cert"]
+        ca_cert = module.params["ca_cert"]
         self.lacks_ca = bool(ca_cert) and not os.path.exists(ca_cert)
-        replaces_ca = bool(ca_cert) and self.params["new_ca"]
+        replaces_ca = bool(ca_cert) and self.request.new_ca
         # A new CA cannot verify the servers' current certificates, so they cannot be queried yet.
         self.can_query = not (self.lacks_ca or replaces_ca)
 
@@ -110,7 +110,7 @@ class PlannedRun:
 
     def read_servers(self) -> None:
         is_up_to_date = all(host.running and not host.restart for host in self.hosts)
-        if is_up_to_date and not self.params["recovery"]:
+        if is_up_to_date and not self.request.recovery:
             # The checks and the summary ask the same questions.
             self.settings = dataclasses.replace(self.settings, recent={})
         if self.can_query:
@@ -120,15 +120,15 @@ class PlannedRun:
 
     def check_installation(self) -> None:
         """Check the product and version to install, and that its addresses are free and can be reached."""
-        if not self.params["installs"]:
+        if not self.request.installs:
             return
-        product = installation.kind_to_install(self.params["servers"], self.nodes.values())
+        product = installation.kind_to_install(self.request.servers, self.nodes.values())
         other_programs = find_other_programs(self.urls, self.settings, self.nodes, product)
         installation.check_servers(self.hosts, other_programs, product)
 
         stopped_hosts = [host for host in self.hosts if host.present and not host.running]
-        urls = [host.url for host in stopped_hosts if host.host not in self.params["opening"]]
-        installation.check_reachable(self.hosts, cut_off(urls, self.settings), self.params["port_advice"])
+        urls = [host.url for host in stopped_hosts if host.host not in self.request.opening]
+        installation.check_reachable(self.hosts, cut_off(urls, self.settings), self.request.port_advice)
 
     def read_keys(self) -> None:
         """Read the unseal keys. Without another token, use the one that is stored with them."""
@@ -146,11 +146,11 @@ class PlannedRun:
         lacks_keys = self.keys.problem or len(self.keys.shares) < self.work.threshold
         optional_hosts = []
         if self.work.threshold and (self.leave_sealed or lacks_keys):
-            optional_hosts = [entry["host"] for entry in self.params["hosts"] if entry["new_defaults"]]
+            optional_hosts = [entry["host"] for entry in self.request.hosts if entry["new_defaults"]]
 
         restarting = []
         for host in self.work.restarting:
-            if self.params["restart"] and host.host not in optional_hosts:
+            if self.request.restart and host.host not in optional_hosts:
                 restarting.append(host)
             else:
                 self.postponed.append(host)
@@ -158,14 +158,14 @@ class PlannedRun:
 
     def plan_recovery(self) -> None:
         """Replace the work with that of a quorum recovery, if the run is one."""
-        if self.params["recovery"]:
-            unmanaged_nodes = () if self.params["installs"] else self.nodes.values()
+        if self.request.recovery:
+            unmanaged_nodes = () if self.request.installs else self.nodes.values()
             self.work = work_of_recovery(self.work, self.hosts, unmanaged_nodes)
 
     def read_membership(self) -> None:
         if not self.settings.token or not self.can_query:
             return
-        if self.params["recovery"] and not leader_among(self.nodes.values()):
+        if self.request.recovery and not leader_among(self.nodes.values()):
             return  # The servers may still name the lost leader, and its timeout would prolong the outage.
         patient = bool(self.work.restarting and not self.work.sealed)
         cluster = self._cluster()
@@ -180,7 +180,7 @@ class PlannedRun:
             module_base.renew_token(cluster)
 
     def check_token(self) -> None:
-        needs_token = self.work.restarting or self.work.joining or self.params["recovery"]
+        needs_token = self.work.restarting or self.work.joining or self.request.recovery
         if not needs_token:
             return
         problem = self.token_problem
@@ -212,7 +212,7 @@ class PlannedRun:
         if not self.work.threshold or not self.work.needing_shares(self.leave_sealed):
             return
         proofs = share_checks.prove_keys(self._cluster().leader(), self.keys.shares)
-        with overrides.checking(overrides.KEY_VERIFICATION, is_overridden(self.params, overrides.KEY_VERIFICATION)):
+        with overrides.checking(overrides.KEY_VERIFICATION, overrides.KEY_VERIFICATION.name in self.request.override):
             if proofs.snapshot_error and self.work.restarting:
                 raise Refused(
                     f"the unseal keys cannot be verified before a restart, because the leader sends no snapshot: "
@@ -225,13 +225,13 @@ class PlannedRun:
 
     def check_audit(self) -> None:
         changing = bool(self.work.restarting or self.work.joining or self.work.sealed or self.postponed)
-        if self.params["audit_devices"]:
-            audit_checks.check_devices(self.module, self._cluster(), self.observed, changing)
+        if self.request.audit_devices:
+            audit_checks.check_devices(self.module, self.request, self._cluster(), self.observed, changing)
 
     def read_data_format(self) -> None:
         """Find out whether a running cluster of holdfast has an old data format, if the run starts a server in it."""
         starts_servers = self.work.restarting or self.work.joining or self.work.sealed
-        if self.params["recovery"] or not starts_servers:
+        if self.request.recovery or not starts_servers:
             return
         running = [node for node in self.nodes.values() if node.initialized and node.product == HOLDFAST.name]
         voter_count = len([host for host in self.hosts if not host.non_voter and host not in self.work.joining])
@@ -242,9 +242,9 @@ class PlannedRun:
 
     def check_joins_and_restarts(self) -> None:
         """Match the hosts with the members, and check that each join can succeed and each restart is safe."""
-        if not self.can_query or self.params["recovery"]:
+        if not self.can_query or self.request.recovery:
             return
-        if self.params["installs"]:
+        if self.request.installs:
             members.check_identities(self.hosts, self.nodes, self.observed)
         else:
             self.hosts, self.work = members.with_member_ids(self.hosts, self.work, self.observed)
@@ -253,7 +253,7 @@ class PlannedRun:
             members.check_restarts(self.work, self.hosts, self.observed, self.leave_sealed)
         except Refused:
             # A rejected certificate would be the real cause.
-            certificates.check_rejections(self.nodes.values(), self.settings, self.params["address_advice"])
+            certificates.check_rejections(self.nodes.values(), self.settings, self.request.address_advice)
             raise
 
     def result(self) -> Preflight:
@@ -264,11 +264,10 @@ class PlannedRun:
         stuck_urls = {node.url for node in nodes if node.sealed and opens_by_restart(node)}
         failing_seals = {host.host: self.seal_errors[host.url] for host in self.hosts if host.url in self.seal_errors}
         member_ids = {}
-        if not self.params["installs"]:
+        if not self.request.installs:
             member_ids = {host.host: host.node_id for host in self.hosts}
 
         result: Preflight = {
-            "changed": False,
             "initialized": work.initialized,
             "settled": members.is_settled(work, self.hosts, self.observed),
             "has_leader": self.observed.view is not None or any(node.is_leader for node in nodes),
@@ -279,7 +278,6 @@ class PlannedRun:
             "restarting": _names(members.leader_last(work.restarting, self.observed)),
             "waiting": _names(members.leader_last(self.postponed, self.observed)),
             "stuck": [host.host for host in work.restarting if host.url in stuck_urls],
-            "failing_seal": list(failing_seals),
             "seal_errors": failing_seals,
             "product": next((node.product for node in nodes if node.product), ""),
             "unsealing": _names(work.sealed),
@@ -308,8 +306,8 @@ class PlannedRun:
         return Cluster(self.urls, self.settings)
 
 
-def _host(entry: dict[str, t.Any]) -> Host:
-    fields = {name: entry[name] for name in HOST_FIELDS}
+def _host(entry: HostFacts) -> Host:
+    fields: dict[str, t.Any] = {name: value for name, value in entry.items() if name in HOST_FIELDS}
     return Host(**fields)
 
 

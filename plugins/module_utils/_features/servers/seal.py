@@ -6,20 +6,20 @@
 
 from __future__ import annotations
 
-from ansible.module_utils.basic import AnsibleModule
-
 from ..._base import overrides
 from ..._base.errors import Refused
 from ..._cluster.models import Node
+from ..._cluster.module_base import Caller
 from ..._cluster.seal import blocks
 from ..._cluster.snapshot.present import present_state
 from ..._http.client import Client, Settings
-from .work import UNCHANGED, common_seal_type, is_overridden, leader_among
+from .request import Request
+from .work import UNCHANGED, common_seal_type, leader_among
 
 
-def check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> None:
+def check_seal(module: Caller, request: Request, nodes: list[Node], settings: Settings) -> None:
     """Refuse a seal with which a server would not start, or would stay sealed."""
-    hosts = [entry for entry in module.params["hosts"] if entry["seal"]]
+    hosts = [entry for entry in request.hosts if entry["seal"]]
     for entry in hosts:
         if entry["seal"]["missing"]:
             raise Refused(
@@ -42,7 +42,7 @@ def check_seal(module: AnsibleModule, nodes: list[Node], settings: Settings) -> 
         seal_type = common_seal_type(node for node in nodes if not node.migrates)
         protection = blocks.Protection(seal_type)
 
-    force = is_overridden(module.params, overrides.SEAL_CHANGE)
+    force = overrides.SEAL_CHANGE.name in request.override
     for wanted in changed:
         problem = blocks.change_error(wanted, configured, protection, force)
         if problem:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ..._base import overrides
 from ..._base.errors import Refused
 from ..._cluster.models import Node
 from ..._cluster.seal.unseal import SHAMIR
@@ -184,8 +183,3 @@ def is_silent(host: Host, nodes: t.Mapping[str, Node], outdated: t.Sequence[Host
     """Return whether `host` both needs a restart (is in `outdated`) and does not respond at its inventory address."""
     node = nodes.get(host.url)
     return host in outdated and node is not None and not node.reachable
-
-
-def is_overridden(params: t.Mapping[str, t.Any], check: overrides.Check) -> bool:
-    """Return whether one of the three checks is overridden that the option force_seal covers together."""
-    return bool(params["force_seal"]) or check.name in params["override"]

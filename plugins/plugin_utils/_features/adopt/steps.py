@@ -98,7 +98,14 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
     entries: AdoptionPlan = {"adoption": direction}
     if direction == "undo":
         returned = [host for host, report in reports.items() if report["stage"] != "managed"]
-        return {**build_plan, **entries, "returned": returned, "audited": False, "serves": False, "warnings": warnings}
+        return {
+            **build_plan,
+            **entries,
+            "returned": returned,
+            "enables_audit": False,
+            "serves": False,
+            "warnings": warnings,
+        }
     if switching and any(member.url.startswith("http:") for member in inputs.members.values()):
         warnings.append("The servers' API has no TLS, so tokens and unseal keys cross the network unencrypted")
     if switching and not has_begun:

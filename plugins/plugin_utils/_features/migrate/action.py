@@ -13,6 +13,7 @@ import typing as t
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._features.drill.report import FAILED, PASSED
 from ..._actions.controller import Values
+from ..._plan.connection import Target
 from ..._plan.modules import RunModule
 from ..._plan.run_inputs import RunInputs
 from ..drill import inputs as drill_inputs
@@ -23,10 +24,10 @@ from .stages import Migration
 from .trial import OpenCopy
 
 # The report needs them in check mode too.
-WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_convert", "migration_proof")
+WRITING_TEMPORARY_FILES = ("raft_snapshot", "migration_proof")
 
 
-def in_check_mode(inputs: RunInputs, module: str) -> bool:
+def in_check_mode(inputs: RunInputs, module: Target) -> bool:
     """Return whether a step runs this module in check mode."""
     return inputs.check_mode and module not in WRITING_TEMPORARY_FILES
 

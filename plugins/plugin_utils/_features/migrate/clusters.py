@@ -12,13 +12,16 @@ import json
 import typing as t
 
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import KINDS
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._features.migrate import findings
 from ..._actions import converter
 from ..._actions.controller import with_api_defaults
+from ..._plan.connection import Target
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs, old_inputs
+from .converting import convert_snapshot
 
 
 def as_restore(new: RunInputs, old: RunInputs) -> RunInputs:
@@ -62,9 +65,12 @@ class Clusters:
         others = [other for other in self.new.wanted if other != host]
         self.filled = dataclasses.replace(self.new, variables=self.new.variables.overridden(holdfast_remove=others))
 
-    def _run(self, inputs: RunInputs, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
+    def _run(self, inputs: RunInputs, module: Target, tolerate: bool = False, **options: t.Any) -> t.Any:
         api = {**inputs.api(), "token": inputs.variables.text("holdfast_token")}
-        return self._run_module(module, tolerate, **with_api_defaults(module, options, api))
+        options = with_api_defaults(module, options, api)
+        if isinstance(module, str):
+            return self._run_module(module, tolerate, **options)
+        return self._run_module(module, **options)
 
     @property
     def on_old(self) -> RunModule:
@@ -95,7 +101,7 @@ class Clusters:
     def unseal(self, inputs: RunInputs, **options: t.Any) -> ModuleResult:
         """Unseal a cluster, by default with the old cluster's keys."""
         timeout = inputs.wait_timeout
-        return self._run(inputs, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options})
+        return dict(self._run(inputs, "raft_unseal", **{"shares_file": self.keys, "wait_timeout": timeout, **options}))
 
     def check(self, target: str, types: t.Mapping[str, list[str]], known_secrets: Options | None) -> ModuleResult:
         """Return what the old cluster's API shows about the move. The trial compares the settings."""
@@ -111,22 +117,27 @@ class Clusters:
         ansible_fields = ("changed", "failed", "warnings", "deprecations")
         return {name: value for name, value in report.items() if name not in ansible_fields}
 
-    def convert(self, path: str, target: str, also_left: t.Sequence[str] = (), **options: t.Any) -> ModuleResult:
-        """Convert a snapshot, or examine it without the option `dest`, and return the report.
+    def convert(
+        self, path: str, target: str, also_left: t.Sequence[str] = (), *, dest: str, run_id: str = ""
+    ) -> ModuleResult:
+        """Convert a snapshot into the file `dest`, and return the report.
 
         The new cluster's seal is used, which also shows that this seal opens the data.
         """
         seal = self.new.variables.value("holdfast_seal")
-        conversion = self.on_old(
-            "migration_convert",
+        options = {
+            "leave_behind": [name for name in (*self.leave_behind, *also_left) if not findings.is_name(name)],
+            "converter": converter.install(self.new.variables),
+            "seal": json.dumps(seal) if seal else None,
+            "seal_key_file": self.new.seal_key or None,
+        }
+        convert = functools.partial(
+            convert_snapshot,
             path=path,
-            to=target.lower(),
+            dest=dest,
+            to=KINDS[target],
             to_version=self._new_version,
-            leave_behind=[name for name in (*self.leave_behind, *also_left) if not findings.is_name(name)],
-            converter=converter.install(self.new.variables),
-            shares_file=self.keys,
-            seal=json.dumps(seal) if seal else None,
-            seal_key_file=self.new.seal_key or None,
-            **options,
+            options=options,
+            run_id=run_id,
         )
-        return dict(conversion["report"])
+        return dict(self.on_old(convert, shares_file=self.keys))

@@ -19,7 +19,7 @@ from ..._actions import converter
 from ..._plan.modules import raft_info
 from ..._plan.plan import Options
 from ..restore import steps
-from . import activity, rules
+from . import activity, rules, server_work
 from .audit import AuditMove
 from .clusters import Clusters, token_of
 from .plan import MigrationPlan
@@ -59,9 +59,9 @@ class Examination:
         clusters = self._clusters
         old = self._clusters.old
         new = self._clusters.new
-        target = clusters.on_new("migration_target", probe_tls=True, **self._token)
-        types = target.get("types", {})
-        facts = self._facts(target["contents"])
+        target = clusters.on_new(server_work.read_new_cluster, **self._token)
+        types = target.types
+        facts = self._facts(target.contents)
         key_errors = rules.key_errors(old, new, facts)
         self._refusals = [*rules.target_errors(new, facts), *key_errors]
         report = None
@@ -80,7 +80,7 @@ class Examination:
         report = report or clusters.check(self._target, types, None)
         audit = AuditMove.of(old, new, KINDS[self._target], report)
         refusals = [*self._refusals, *audit.refusals(), conversion.refusal(report)]
-        admissions = (report.get("admits_tls12", {}), target.get("admits_tls12", {}))
+        admissions = (report.get("admits_tls12", {}), target.admits_tls12)
         if new.variables.text("holdfast_node_tls_min_version") != "tls13":
             refusals.append(tls12.refusal(*admissions))
         reasons = [refusal.rstrip(".") for refusal in refusals if refusal]

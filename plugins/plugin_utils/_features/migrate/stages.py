@@ -12,6 +12,7 @@ Between two steps, the playbook stops the hosts in `stopping` and then starts th
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import re
 import secrets
@@ -34,7 +35,7 @@ from ..._plan.modules import raft_info
 from ..._plan.plan import ModuleResult, Options
 from ..._plan.run_inputs import RunInputs
 from ..restore import steps
-from . import activity, record, rules
+from . import activity, record, rules, server_work
 from .clusters import Clusters, token_of
 from .examination import Examination, converts, merged
 from .plan import MigrationPlan
@@ -277,11 +278,9 @@ class Migration:
         summary = []
         if progress.stage == "restored":
             with self._or_go_back():
-                self._clusters.on_copy(
-                    "migration_target",
-                    remove=progress.report.get("remove_after") or [],
-                    settings=progress.report.get("changed_settings") or [],
-                )
+                remove = progress.report.get("remove_after") or []
+                settings = progress.report.get("changed_settings") or []
+                self._clusters.on_copy(functools.partial(server_work.tidy_copy, remove=remove, settings=settings))
                 proof = self._clusters.on_copy(
                     "migration_proof",
                     state="compared",
@@ -301,7 +300,8 @@ class Migration:
         if progress.stage != "returning":
             return {}
         if progress.report.get("rotations") is None:
-            progress.report["rotations"] = self._clusters.on_copy("migration_target", True, timeout=5).get("rotations")
+            with contextlib.suppress(RaftError):
+                progress.report["rotations"] = self._clusters.on_copy(server_work.read_rotations, timeout=5)
             progress.store(self._directory)
         record.write(self._new.paths.out_of_service, progress.run_id)
         return {"stopping": self._new.wanted}
@@ -341,7 +341,7 @@ class Migration:
         warnings: list[str] = []
         if progress.stage == "proven":
             clusters.on_copy("migration_canaries", state="absent", run_id=progress.run_id)
-            clusters.on_copy("migration_target", revoke_jobs_of=old.wanted)
+            clusters.on_copy(functools.partial(server_work.revoke_jobs, hosts=old.wanted))
             self._advance("done")
         elif progress.stage in record.GOING_BACK:
             self._open(old)
@@ -378,7 +378,7 @@ class Migration:
 
     def _rotated_passwords(self) -> list[str]:
         """Return a warning about the static roles whose password the old cluster no longer knows, or nothing."""
-        old_rotations = self._clusters.on_old("migration_target")["rotations"]
+        old_rotations = self._clusters.on_old(server_work.read_rotations)
         new_rotations = self._record.report.get("rotations")
         paths = []
         for path, old_time in sorted(old_rotations.items()):

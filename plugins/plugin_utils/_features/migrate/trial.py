@@ -9,6 +9,7 @@ See decision 41.
 
 from __future__ import annotations
 
+import functools
 import secrets
 import time
 import typing as t
@@ -20,7 +21,7 @@ from ....module_utils._features.migrate import findings, record, tables
 from ....module_utils._features.migrate.comparison import Comparison, Expected
 from ....module_utils._features.migrate.findings import Finding
 from ..._plan.plan import ModuleResult, Options
-from . import activity
+from . import activity, server_work
 from .clusters import Clusters
 
 # Opens a snapshot in a sandbox on a new host, and returns the result of migrate/copy.py for the task. Raises Refused
@@ -88,7 +89,7 @@ class Trial:
         if "holdfast" in (self._old.product, self._target):  # It declares no fields.
             return [], f"{note} The report comes from the converter alone, which is weaker. {risk}"
         types = sorted({_mount_type(route) for route in self._old.declared})
-        declared = self._clusters.on_new("migration_target", declare=types, **self._token)["declared"]
+        declared = self._clusters.on_new(functools.partial(server_work.read_declared, types=types), **self._token)
         gone = {item.name for item in self._old.items if expected.leaves(item) or expected.drops(item)}
         undeclared = findings.undeclared(self._old, declared, self._target)
         differences = [finding for finding in undeclared if finding.path not in gone]

@@ -20,11 +20,12 @@ from ....module_utils._cluster.models import hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
 from ..._plan import jobs
-from ..._plan.inventory.hosts import Member, preflight_host
+from ..._plan.inventory.hosts import Member
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import MemberEntry, ModuleResult, Plan, kept
 from ..._plan.run_inputs import RunInputs
 from ..servers import build, firewall, ports, version_change
+from ..servers.options import preflight_host
 from ..snapshot import histories
 from ..status import leaders
 from . import failover, fence, recovery
@@ -233,7 +234,9 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
     preflight_hosts = []
     for host in sorted(starting, key=lambda host: host.name in _former_members(decision)):  # The old side may lead too.
         entry = preflight_host(inputs.members[host.name], inputs.hostvars[host.name], present=True)
-        preflight_hosts.append({**entry, "state": bool(host.members), "restart": False})
+        entry["state"] = bool(host.members)
+        entry["restart"] = False
+        preflight_hosts.append(entry)
     keyless = auto_unseals or inputs.leave_sealed
     return {
         **work,

@@ -34,13 +34,12 @@ class RestorePlan(JoinPlan, total=False):
     directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.
     checks_standbys: bool  # The cluster is an OpenBao with a leader.
-    roles_before: dict[str, list[str]]  # OpenBao's node IDs by role. Only copies of released playbooks read it.
     restore_token: Options  # token_file and token_command
     dump_api: Options  # ca_cert, shares_file and shares_command for raft_dump
     other_shares: str  # the key file that belongs to the snapshot
     replaces_keys: bool  # The stored key file differs from `other_shares`, and is saved before it is replaced.
     unsealing: bool  # An interrupted restore may have left the cluster sealed, so the snapshot's keys are tried.
-    forced: bool  # The snapshot may have other keys: they are given, or the check missing_keys is overridden.
+    allows_other_keys: bool  # Those of the snapshot are given, or the check missing_keys is overridden.
     allows_newer_token: bool  # The snapshot may lack the run's token: its keys are given, or that is overridden.
     backup: bool  # The current state is saved first.
     dump_backup_dir: str  # empty if the current state cannot be saved

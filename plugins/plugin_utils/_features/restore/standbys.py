@@ -53,7 +53,7 @@ def without_lost_servers(inputs: RunInputs, run_module: RunModule) -> RunModule:
     """Return a runner that does not ask the servers that the restore has lost. Each timeout would delay the reload."""
     lost_urls = changes.lost_in_restore(inputs)
     urls = [url for url in inputs.api()["url"] if url not in lost_urls]
-    return functools.partial(run_module, url=urls) if lost_urls and urls else run_module
+    return t.cast(RunModule, functools.partial(run_module, url=urls)) if lost_urls and urls else run_module
 
 
 def warn_of_standbys(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> ModuleResult:

@@ -18,7 +18,6 @@ from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup import choice, history
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
-from ....module_utils._cluster.models import NON_VOTER, VOTER
 from ....module_utils._cluster.snapshot.saving import describe_backups
 from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ..._plan import command_line
@@ -90,7 +89,6 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
         "api": api,
         "source": source,
         "listing": holders.listing(inputs, uses_target=bool(source.get("snapshot"))),
-        "roles_before": plan["roles_before"] if "roles_before" in plan else _replaced_roles(info),
         "checks_standbys": bool(leader) and _is_openbao(info) and not inputs.in_database,
         "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
         "kept_token": uses_root_token,
@@ -106,7 +104,7 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
         "resumed": resumed,
         "restore_token": token,
         "unsealing": bool(snapshot_keys) and bool(info.get("sealed")) and not leader,
-        "forced": bool(snapshot_keys) or overrides.MISSING_KEYS.name in inputs.override_names,
+        "allows_other_keys": bool(snapshot_keys) or overrides.MISSING_KEYS.name in inputs.override_names,
         "allows_newer_token": bool(snapshot_keys) or overrides.NEWER_TOKEN.name in inputs.override_names,
         "directories": [path for path in dict.fromkeys(directories) if path],
         "can_save": can_save,
@@ -118,17 +116,6 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
 
 def _is_openbao(info: ClusterInfo) -> bool:
     return any(node.get("product") == OPENBAO.name for node in info.get("nodes", ()))
-
-
-def _replaced_roles(info: ClusterInfo) -> dict[str, list[str]]:
-    """Return the node IDs by role, if a restore replaces the roles. OpenBao lists its non-voters in its data."""
-    if not _is_openbao(info) or not info["members"]:
-        return {}
-    roles: dict[str, list[str]] = {VOTER: [], NON_VOTER: []}
-    for member in info["members"]:
-        if member.get("role") in roles:
-            roles[member["role"]].append(member["node_id"])
-    return roles
 
 
 def _dump_options(api: Options, snapshot_keys: str) -> Options:

@@ -10,7 +10,6 @@ from ....module_utils._base import overrides
 from ..._plan import validation
 from ..._plan.playbook import Home, Lock, Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
-from ..status import closing
 from . import changes, former_members, report, steps
 
 SEAL = Playbook[RunInputs](
@@ -29,11 +28,9 @@ UNSEAL = Playbook[RunInputs](
     variables=("holdfast_partial",),
     overrides=(overrides.FORMER_MEMBERS,),
     rules=(validation.check_in_service,),
-    # A user's copy of 0.5.0's unseal.yml calls wait_for_leader.
     steps={
         "read": Step(former_members.leave_out, Stage.READ),
         "check_result": Step(steps.check_unseal),
-        "wait_for_leader": Step(closing.check_result),
     },
     sends_secrets=False,
     needs_one_leader=False,

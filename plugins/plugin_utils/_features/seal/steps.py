@@ -12,6 +12,7 @@ import os
 from ....module_utils._base.errors import RaftError
 from ....module_utils._cluster.seal.rekey import BEFORE
 from ....module_utils._features.servers.data_key import can_miss_key
+from ....module_utils._features.servers.returned import Returned
 from ..._plan import changes, command_line, login_options
 from ..._plan.modules import NO_TOKEN, RunModule
 from ..._plan.plan import ModuleResult, Plan
@@ -51,9 +52,9 @@ def check_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Module
         raise RaftError("\n".join([str(exc), *warnings])) from None
 
 
-def _read_returned(inputs: RunInputs, run_module: RunModule, plan: Plan) -> data_key.Returned:
+def _read_returned(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Returned:
     """Return the states of the servers that this run has unsealed, and that can miss a new data key."""
-    nothing = data_key.Returned({}, rotated_at="", is_denied=False)
+    nothing = Returned({}, rotated_at="", is_denied=False)
     if "before" not in plan or len(plan["members"]) == 1:
         return nothing
     returned = [host for host in changes.in_run(plan, inputs.wanted) if host not in plan["before"]["unsealed"]]

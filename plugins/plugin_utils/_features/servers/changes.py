@@ -166,10 +166,8 @@ def of_firewalls(inputs: RunInputs, plan: NetworkPlan) -> t.Iterator[Change]:
 
 def of_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     planned = in_run(plan, plan.get("restarting", ()))
-    # A user's task may end a host's turn, or the play. A copy of an earlier playbook records no restart at all.
-    outcomes = {host: inputs.hostvars[host].get("_hf_was_restarted") for host in planned}
-    is_recorded = any(outcome is not None for outcome in outcomes.values())
-    if restarted := [host for host in planned if outcomes[host] or not is_recorded]:
+    # A user's task may end a host's turn, or the play.
+    if restarted := [host for host in planned if inputs.hostvars[host].get("_hf_was_restarted")]:
         reboots = "holdfast_reboot" in inputs.playbook.variables and inputs.reboots
         yield Change(f"{'rebooted' if reboots else 'restarted'} {', '.join(restarted)}", started=restarted)
 

@@ -67,7 +67,7 @@ def _stored_outside_play(inputs: RunInputs, run_module: RunModule) -> dict[str, 
     if not absent or server_versions(inputs) == [HOLDFAST.name]:
         return {}
     info = raft_info(run_module, probe=False, tolerate=True, url=[member.url for member in absent])
-    # Without the membership, raft_preflight refuses the join.
+    # Without the membership, preflight.py refuses the join.
     stored = {member["node_id"]: member["address"] for member in info.get("members", ())}
     return {member.host: stored.get(member.node_id, "") for member in absent}
 

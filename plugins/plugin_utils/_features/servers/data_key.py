@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import functools
 import shlex
 import typing as t
 
@@ -13,7 +14,8 @@ from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.results import Preflight
 from ....module_utils._base.text import grouped
-from ....module_utils._features.servers.data_key import NO_LEADER, KeyState
+from ....module_utils._features.servers.data_key import NO_LEADER
+from ....module_utils._features.servers.returned import Returned, read_returned
 from ..._plan import command_line
 from ..._plan.changes import in_run
 from ..._plan.modules import RunModule
@@ -27,14 +29,6 @@ KEY_HOLDERS = "the key holders unseal it (with their earlier keys, if it has mis
 RESTARTS_OFF = "holdfast_restart is false"
 
 
-class Returned(t.NamedTuple):
-    """The result of the module data_key_info, with the states by host."""
-
-    states: dict[str, KeyState]
-    rotated_at: str
-    is_denied: bool
-
-
 def plan_returning(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     """Plan which of the sealed or stopped servers may have missed a data key."""
     products = [preflight["product"]] if preflight["product"] else server_versions(inputs)
@@ -44,12 +38,19 @@ def plan_returning(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     return {"returning": preflight["unsealing"]}
 
 
-def read_states(run_module: RunModule, plan: Plan, hosts: t.Iterable[str], **options: t.Any) -> Returned:
+def read_states(
+    run_module: RunModule,
+    plan: Plan,
+    hosts: t.Iterable[str],
+    wait_timeout: int,
+    check_restart: bool = False,
+    **options: t.Any,
+) -> Returned:
     """Wait until the servers of `hosts` have caught up, and return their states by host."""
     node_ids = [plan["members"][host]["node_id"] for host in hosts]
-    result = run_module("data_key_info", members=plan["url_of"], node_ids=node_ids, **options)
-    states = {plan["host_of"][node_id]: result["servers"][node_id] for node_id in node_ids}
-    return Returned(states, result["rotated_at"], result["is_denied"])
+    read = functools.partial(read_returned, members=plan["url_of"], node_ids=node_ids, check_restart=check_restart)
+    returned = run_module(read, wait_timeout=wait_timeout, **options)
+    return returned._replace(states={plan["host_of"][node_id]: returned.states[node_id] for node_id in node_ids})
 
 
 def order_returning(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
@@ -70,8 +71,7 @@ def check_data_key(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) ->
     host = inputs.result["host"]
     standing_obstacle = _standing_obstacle(inputs)
     waits = not (standing_obstacle or inputs.check_mode)
-    options = {"check_restart": waits, "wait_timeout": inputs.wait_timeout if waits else 0}
-    returned = read_states(run_module, plan, [host], **options)
+    returned = read_states(run_module, plan, [host], inputs.wait_timeout if waits else 0, check_restart=waits)
     state = returned.states[host]
     obstacle = standing_obstacle or state["obstacle"]
     if inputs.check_mode:  # The server has not really returned.

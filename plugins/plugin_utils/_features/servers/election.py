@@ -22,7 +22,7 @@ WITHOUT_LEADER: BuildPlan = {
     "voters": [],
     "non_voters": [],
     "checks_switchover": False,
-    "audited": False,
+    "enables_audit": False,
     "serves": False,
     "configures": False,
 }

@@ -2,14 +2,22 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The options that the inventory gives raft_preflight, raft_bootstrap and holdfast_pki."""
+"""The options that the inventory gives the checks before a run, raft_bootstrap and holdfast_pki."""
 
 from __future__ import annotations
 
+import functools
 import json
+import typing as t
 
 from ....module_utils._base import overrides
-from ..._plan.inventory.hosts import preflight_host
+from ....module_utils._base.results import Preflight
+from ....module_utils._features.servers.preflight import preflight
+from ....module_utils._features.servers.request import HostFacts, Request
+from ..._plan.inventory.hosts import Member
+from ..._plan.inventory.registered import Registered
+from ..._plan.inventory.values import Variables, absolute
+from ..._plan.modules import RunModule
 from ..._plan.plan import Options
 from ..._plan.run_inputs import RunInputs
 
@@ -17,13 +25,51 @@ from ..._plan.run_inputs import RunInputs
 PKI = ("ca_common_name", "ca_valid_days", "valid_days", "renew_before_days")
 
 
-def preflight_hosts(inputs: RunInputs) -> list[Options]:
+def preflight_host(member: Member, values: Variables, present: bool) -> HostFacts:
+    """Return a server and the facts gathered from its host, as input for the checks of preflight.py.
+
+    `present` is true if the host is in the play.
+    """
+    inspection = Registered(values).inspection if present else {}
+    if unit := Registered(values).unit.get("status"):
+        inspection = {"has_data": True, "running": unit.get("ActiveState") == "active"}
+    return {
+        "host": member.host,
+        "node_id": member.node_id,
+        "url": member.url,
+        "non_voter": member.non_voter,
+        "present": present,
+        "state": bool(inspection.get("has_data")),
+        "running": bool(inspection.get("running")),
+        "restart": bool(inspection.get("restart")),
+        "ca": str(inspection.get("ca") or ""),
+        "certificate": str(inspection.get("certificate") or ""),
+        "tls_cert": absolute(values.get("holdfast_tls_cert")),
+        "tls_key": absolute(values.get("holdfast_tls_key")),
+        "new_defaults": False,
+        "seal": dict(inspection.get("seal") or {}),
+        "audit_blocks": inspection.get("audit_blocks") or {},
+    }
+
+
+def preflight_hosts(inputs: RunInputs) -> list[HostFacts]:
     members = inputs.members.items()
     return [preflight_host(member, inputs.hostvars[host], host in inputs.play_hosts) for host, member in members]
 
 
-def preflight_options(inputs: RunInputs) -> Options:
-    """Return the raft_preflight options that builds and rolling restarts share."""
+def run_preflight(inputs: RunInputs, run_module: RunModule, request: Request) -> Preflight:
+    """Return the work of a run. Raise RaftError if this controller could not complete it."""
+    paths = inputs.paths
+    return run_module(
+        functools.partial(preflight, request=request),
+        ca_cert=paths.certificates.ca or paths.certificates.trusted,
+        shares_file=paths.keys.shares_file,
+        shares_command=paths.keys.shares_command,
+    )
+
+
+def request_of(inputs: RunInputs, hosts: t.Sequence[HostFacts]) -> Request:
+    """Return the request that builds and rolling restarts share."""
     variables = inputs.variables
     paths = inputs.paths
     audit = inputs.variables.value("holdfast_audit")
@@ -32,22 +78,22 @@ def preflight_options(inputs: RunInputs) -> Options:
     if audit and server_versions(inputs) and not inputs.reboots and not restores_old_units:
         audit_devices = json.dumps(audit, default=str)
     allows_older = overrides.OLDER_CERTIFICATES.name in inputs.override_names
-    return {
-        "servers": server_versions(inputs),
-        "audit_devices": audit_devices,
-        "ca_cert": paths.certificates.ca or paths.certificates.trusted,
-        "installs_ca": bool(paths.certificates.ca),
-        "ca_common_name": ca_name(inputs),
-        "new_ca": variables.flag("holdfast_pki_new_ca"),
-        "certificate_dir": paths.certificates.directory,
-        "own_certificates": inputs.own_certificates,
+    return Request(
+        hosts=hosts,
+        servers=server_versions(inputs),
+        audit_devices=audit_devices,
+        installs_ca=bool(paths.certificates.ca),
+        ca_common_name=ca_name(inputs),
+        new_ca=variables.flag("holdfast_pki_new_ca"),
+        certificate_dir=paths.certificates.directory,
+        own_certificates=inputs.own_certificates,
         # With the collection's own CA, the better remedy is to issue new keys for all hosts.
-        "older_certificates": allows_older and not paths.certificates.own_ca,
-        "override": inputs.override_names,
-        "leave_sealed": inputs.leave_sealed,
-        "ha_storage": inputs.in_database,
+        older_certificates=allows_older and not paths.certificates.own_ca,
+        override=inputs.override_names,
+        leave_sealed=inputs.leave_sealed,
+        ha_storage=inputs.in_database,
         **new_cluster(inputs),
-    }
+    )
 
 
 def server_versions(inputs: RunInputs) -> list[str]:
@@ -57,7 +103,7 @@ def server_versions(inputs: RunInputs) -> list[str]:
 
 
 def new_cluster(inputs: RunInputs) -> Options:
-    """Return the initialization options of a new cluster, for raft_preflight and raft_bootstrap."""
+    """Return the initialization options of a new cluster, for those checks and raft_bootstrap."""
     return {
         "secret_shares": inputs.variables.number("holdfast_secret_shares", 5),
         "secret_threshold": inputs.variables.number("holdfast_secret_threshold", 3),

@@ -82,7 +82,7 @@ def check_ports(inputs: RunInputs, _run_module: RunModule, plan: NetworkPlan) ->
             f"{overrides.CLOSED_PORTS.setting}"
         )
         raise RaftError("\n".join([*messages, advice]), overrides.CLOSED_PORTS.symptom)
-    # raft_preflight could not try these hosts from the controller, because they had no rules yet.
+    # preflight.py could not try these hosts from the controller, because they had no rules yet.
     waiting = [inputs.members[host] for host in opened if host not in predicted and not _is_running(inputs, host)]
     if waiting:
         hosts = [Host(member.host, member.node_id, member.url) for member in waiting]

@@ -7,11 +7,13 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import typing as t
 
 from ....module_utils._base import durable, ephemeral
 from ....module_utils._base.address import have_common_url
+from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history, names, record
 from ....module_utils._cluster.backup.history import Lineage
@@ -19,6 +21,7 @@ from ..._plan import members, restore_record
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
+from .history_record import update_record
 
 
 class Recorded(t.NamedTuple):
@@ -79,10 +82,15 @@ def running_cluster_id(run_module: RunModule) -> str:
 
 def recorded(run_module: RunModule) -> Recorded | None:
     """Return the history in the cluster's record, or None if there is none or it cannot be read."""
-    result = run_module("snapshot_history", tolerate=True)
-    if not result.get("has_record"):
+    try:
+        stored = run_module(update_record)
+    except RaftError:
         return None
-    return Recorded(tuple(result["lineage"]), result.get("stored", 0), **result.get("newest", {}))
+    if stored is None:
+        return None
+    return Recorded(
+        history.parse(stored.lineage), stored.stored, begun=stored.begun, file=stored.file, target=stored.target
+    )
 
 
 def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[NodeStatus]) -> Current:
@@ -280,16 +288,19 @@ def start(inputs: RunInputs, run_module: RunModule, history_id: str, is_copy: bo
     if not history_id or inputs.check_mode:
         return {}
     cluster_id = running_cluster_id(run_module)
-    result = run_module("snapshot_history", tolerate=True, started=history_id)
-    lineage = tuple(result.get("lineage", ()))
-    if not result.get("has_record"):
-        lineage = (*sorted(_predecessors(inputs, cluster_id, is_copy) - {history_id}), history_id)
+    stored = None
     warnings = []
-    if result.get("failed"):
+    try:
+        stored = run_module(functools.partial(update_record, started=history_id))
+    except RaftError as exc:
         warnings.append(
-            f"the new history of the snapshots was not written to {record.PATH}: {result['msg']}. A snapshot job that "
-            "is installed later may not learn of it"
+            f"the new history of the snapshots was not written to {record.PATH}: {exc}. A snapshot job that is "
+            "installed later may not learn of it"
         )
+    if stored:
+        lineage = history.parse(stored.lineage)
+    else:
+        lineage = (*sorted(_predecessors(inputs, cluster_id, is_copy) - {history_id}), history_id)
     failures = []
     try:
         _remember(inputs, members.Members(inputs.name, cluster_id, inputs.api()["url"], lineage))
@@ -304,7 +315,7 @@ def start(inputs: RunInputs, run_module: RunModule, history_id: str, is_copy: bo
             f"the new history of the snapshots was not recorded in {', or in '.join(failures)}. The snapshots that "
             "this controller saves may continue the old history"
         )
-    return {"changed": bool(result.get("changed")), "warnings": warnings}
+    return {"changed": stored is not None, "warnings": warnings}
 
 
 def _predecessors(inputs: RunInputs, cluster_id: str, is_copy: bool) -> set[str]:

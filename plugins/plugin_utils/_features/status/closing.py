@@ -80,7 +80,7 @@ def check_result(
     if "rotating" in plan:  # A rekey has printed its reminders already.
         fingerprints = inputs.registered(inputs.play_hosts[0]).key_proof.get("fingerprints", [])
     if summary:
-        state_lines = summary["said"].splitlines() if isinstance(summary["said"], str) else summary["said"]
+        state_lines = summary["summary"].splitlines() if isinstance(summary["summary"], str) else summary["summary"]
     if summary.get("shell") and not any(change.description for change in changes):
         changes.append(Change(f"updated {summary['shell_file']}"))
     lines = describe(inputs, changes, follows_forecast=bool(plan.get("predicted_members")))

@@ -13,6 +13,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import NodeStatus, Preflight
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import describe_rivals, rival_leaders, still_lost
+from ....module_utils._features.status import reading
 from ..._plan import members
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
@@ -24,7 +25,7 @@ STATUS_TIMEOUT_S = 3
 
 def statuses(run_module: RunModule, urls: t.Iterable[str], timeout: int = STATUS_TIMEOUT_S) -> list[NodeStatus]:
     """Return the status of the server at each address."""
-    return list(run_module("raft_info", url=list(urls), nodes_only=True, timeout=timeout, **ANONYMOUS)["nodes"])
+    return run_module(reading.read_statuses, url=list(urls), timeout=timeout, **ANONYMOUS)
 
 
 def read_nodes(inputs: RunInputs, run_module: RunModule, hosts: t.Iterable[str]) -> dict[str, Node]:

@@ -59,7 +59,7 @@ def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) 
 
 
 def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
-    """Return the summary (`said`), any errors, and the new content of the shell file (`shell`) if it has to change.
+    """Return the `summary`, any errors, and the new content of the shell file (`shell`) if it has to change.
 
     The closing check prints the summary after the run's changes, and adds the commands that are not in `reported`.
     With `ends_run`, no closing check follows.
@@ -129,7 +129,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     }
     result: ModuleResult = {
         "made": time.time(),
-        "said": as_message(lines),
+        "summary": as_message(lines),
         "reported": reported,
         "ends_run": fails or inputs.playbook.diagnoses,
         "fingerprints": due.fingerprints if summary.is_built(info, run) else [],

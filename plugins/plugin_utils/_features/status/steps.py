@@ -7,11 +7,13 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import os
 
 from ....module_utils._base.errors import KeyStoreError
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster import client_variables
+from ....module_utils._cluster.raft.removed_servers import read_removed
 from ....module_utils._cluster.seal import pgp
 from ....module_utils._cluster.seal.key_sources import from_file
 from ....module_utils._features.status import audit
@@ -84,10 +86,9 @@ def _retired_states(inputs: RunInputs, run_module: RunModule, info: ClusterInfo,
             urls[host] = url
     if not urls:
         return {}
-    result = run_module(
-        "removed_servers", removed_urls=list(urls.values()), cluster_id=observed.cluster_id, **ANONYMOUS
-    )
-    return {host: result["servers"][url]["state"] for host, url in urls.items()}
+    read = functools.partial(read_removed, urls=list(urls.values()), cluster_id=observed.cluster_id)
+    outcomes = run_module(read, **ANONYMOUS)
+    return {host: outcomes[url].state for host, url in urls.items()}
 
 
 def _keys_without_prompt(inputs: RunInputs) -> key_summary.StoredKeys:

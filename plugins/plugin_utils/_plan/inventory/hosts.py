@@ -21,7 +21,7 @@ from ....module_utils._base.ansible_yaml import is_template
 from ....module_utils._host.network.routes import is_loopback
 from .registered import Registered
 from .unknown import misspelling_errors
-from .values import Variables, absolute, flag, names
+from .values import Variables, flag, names
 from .variables import ROLE_ONLY, role_only_errors, variable_errors
 
 # Characters that the server refuses in a node ID.
@@ -93,34 +93,6 @@ def check_role_only_variables(host: str, values: Variables) -> None:
     """Raise AnsibleFilterError for role variables that the playbooks would ignore or only partly apply."""
     if errors := role_only_errors(name for name in ROLE_ONLY if values.get(name) not in ("", None)):
         raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}. Nothing was changed")
-
-
-def preflight_host(member: Member, values: Variables, present: bool) -> dict[str, t.Any]:
-    """Return a server and the facts gathered from its host, as input for raft_preflight.
-
-    `present` is true if the host is in the play.
-    """
-    inspection = Registered(values).inspection if present else {}
-    if unit := Registered(values).unit.get("status"):
-        inspection = {"has_data": True, "running": unit.get("ActiveState") == "active"}
-    host = {
-        "host": member.host,
-        "node_id": member.node_id,
-        "url": member.url,
-        "non_voter": member.non_voter,
-        "present": present,
-        "state": bool(inspection.get("has_data")),
-        "running": bool(inspection.get("running")),
-        "restart": bool(inspection.get("restart")),
-        "ca": str(inspection.get("ca") or ""),
-        "certificate": str(inspection.get("certificate") or ""),
-        "tls_cert": absolute(values.get("holdfast_tls_cert")),
-        "tls_key": absolute(values.get("holdfast_tls_key")),
-    }
-    for name in ("seal", "audit_blocks"):
-        if inspection.get(name):
-            host[name] = inspection.get(name)
-    return host
 
 
 def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:

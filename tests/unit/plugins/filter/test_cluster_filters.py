@@ -17,8 +17,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.address import
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Packages
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import preflight_host
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.command_line import options
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, preflight_host
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 

@@ -8,9 +8,9 @@ import json
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Unreachable
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.returned import read_returned
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 from ansible_collections.holdfast.raft.plugins.modules import (
-    data_key_info,
     raft_gate,
     raft_info,
     raft_rekey,
@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_rekey_guards import Rekeying
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 
 NO_KEY = (500, ["no decryption key available for term 2"])  # sys/leader, once a later leader has been elected
 INSTALLED = "2026-03-01T09:30:00Z"
@@ -49,9 +50,7 @@ def rekeyed_cluster(lab, *more_node_ids):
 
 def state_of(lab, cluster, node_id="n3", **options):
     params = lab.params(cluster, members=urls_of(lab), node_ids=[node_id], check_restart=True, **options)
-    result = run_module(data_key_info.main, params)
-    assert not result["changed"]
-    return result["servers"][node_id]
+    return run_module(StepFunction(read_returned), {"wait_timeout": 120, **params}).states[node_id]
 
 
 @pytest.mark.parametrize(("term", "has_key"), [(1, True), (2, None), (None, None)])
@@ -65,8 +64,9 @@ def test_only_a_key_that_was_never_replaced_cannot_be_missed(lab, term, has_key)
 def test_only_a_replaced_key_has_a_time_of_rotation(lab, term, rotated_at):
     cluster = rekeyed_cluster(lab)
     set_term(lab, term)
-    result = run_module(data_key_info.main, lab.params(cluster, members=urls_of(lab), node_ids=["n3"]))
-    assert (result["rotated_at"], result["is_denied"]) == (rotated_at, term is None)
+    params = lab.params(cluster, members=urls_of(lab), node_ids=["n3"], wait_timeout=120)
+    result = run_module(StepFunction(read_returned), params)
+    assert (result.rotated_at, result.is_denied) == (rotated_at, term is None)
 
 
 def test_a_leader_that_is_not_ready_does_not_make_the_first_key_unknown(lab, monkeypatch):
@@ -158,11 +158,6 @@ def test_no_restart_without_a_token_or_a_leader(lab):
     assert "no token" in state_of(lab, cluster, token="")["obstacle"]
     cluster.leader = ""
     assert state_of(lab, cluster) == {"has_key": None, "obstacle": "the cluster has no leader"}
-
-
-def test_a_server_needs_an_address(lab):
-    with pytest.raises(ModuleFailed, match="no address of n9"):
-        state_of(lab, rekeyed_cluster(lab), "n9")
 
 
 def predict_rekey(lab, cluster, tmp_path, **options):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tables of raft_preflight's refusals with their overrides, and with facts that it cannot learn."""
+"""Tables of preflight's refusals with their overrides, and with facts that it cannot learn."""
 
 from __future__ import annotations
 
@@ -7,11 +7,12 @@ import json
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import CHECKS
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except, failing
 
-OVERRIDES = dict.fromkeys(("force_seal", "allow_ephemeral", "older_certificates"), True)
+OVERRIDES = {"override": list(CHECKS), "allow_ephemeral": True, "older_certificates": True}
 STATIC = {"static": {"disabled": False, "fingerprints": {"a": "b"}, "key_name": ""}}
 DEVICE = {"type": "file", "path": "file", "options": {"file_path": "/var/log/audit.log"}}
 
@@ -71,7 +72,7 @@ def test_the_leaders_seal_is_tested_for_all_servers(build, status, fails):
     use_openbao(build, "transit")
     build.lab.nodes["n1"].responses[f"{RAFT}/bootstrap/challenge"] = (status, ["no key"] if status >= 400 else None)
     build.pending()
-    assert build.run()["failing_seal"] == (list(IDS) if fails else [])
+    assert list(build.run()["seal_errors"]) == (list(IDS) if fails else [])
 
 
 def test_the_seal_that_protects_the_data_cannot_be_left_out(build):
@@ -88,7 +89,6 @@ def test_the_seal_that_protects_the_data_cannot_be_left_out(build):
     [
         ({"override": all_checks_except("seal_change")}, "holdfast_override=seal_change"),
         ({"override": ["seal_change"]}, ""),
-        ({"force_seal": True}, ""),
     ],
 )
 def test_another_transit_key_needs_its_override(build, options, error):

@@ -3,12 +3,14 @@
 
 from __future__ import annotations
 
+import json
 import pathlib
 import sys
 import typing as t
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import CHECKS
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import present
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import installation, preflight
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_info
@@ -24,7 +26,7 @@ def test_a_pending_change_is_allowed_with_the_keys(build: Build) -> None:
     build.pending()
     result = build.run()
     assert result["restarting"] == LEADER_LAST
-    assert (result["shares"], result["token"], result["changed"]) == (True, True, False)
+    assert (result["shares"], result["token"]) == (True, True)
 
 
 def test_a_leader_outside_the_inventory_can_save_a_snapshot(build: Build) -> None:
@@ -122,7 +124,7 @@ def test_the_cluster_state_is_returned_when_there_is_nothing_to_do(build: Build)
         del found["observed"]["time"]
         for node in found["nodes"]:
             del node["clock_offset"]
-    assert result["info"] == {name: value for name, value in info.items() if name != "changed"}
+    assert json.loads(json.dumps(result["info"])) == {name: value for name, value in info.items() if name != "changed"}
     build.pending("n2")
     assert "info" not in build.run()
 
@@ -150,7 +152,7 @@ def test_another_clusters_keys_are_detected_before_the_first_restart(build: Buil
     build.pending()
     assert build.run()["restarting"] == LEADER_LAST
     build.keep({"keys_base64": Seal.make(5, 3).shares, "root_token": build.cluster.token})
-    build.options["force_seal"] = force
+    build.options["override"] = list(CHECKS) if force else []
     assert "do not open the cluster's root key" in build.refused()
 
 
@@ -163,7 +165,7 @@ def test_a_restart_needs_force_if_the_leader_fails_to_send_a_snapshot(build: Bui
     build.options["override"] = all_checks_except("key_verification")
     with pytest.raises(ModuleFailed, match="holdfast_override=key_verification"):
         build.run()
-    for options in ({"override": ["key_verification"]}, {"override": [], "force_seal": True}):
+    for options in ({"override": ["key_verification"]}, {"override": list(CHECKS)}):
         build.options.update(options)
         assert build.run()["restarting"] == LEADER_LAST
 

@@ -7,17 +7,19 @@ import dataclasses
 import typing as t
 from unittest import mock
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import ModuleResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RunInputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.step_refusals import on_all_paths
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"
 URLS = [f"https://n{number}:8200" for number in (1, 2, 3)]
-# The result of raft_preflight for a running cluster.
+# The result of preflight for a running cluster.
 JUDGED: ModuleResult = {
     "seal_errors": {},
     "product": "holdfast",
@@ -34,7 +36,6 @@ JUDGED: ModuleResult = {
     "restarting": [],
     "waiting": [],
     "fresh": [],
-    "failing_seal": [],
     "unsealing": [],
     "joining": [],
     "called": {},
@@ -102,10 +103,13 @@ def members(*names: str) -> ModuleResult:
     }
 
 
+UNRECORDED = {"statuses": [], "update_record": None}
+
+
 class Servers:
     """A fake module runner that returns preset results and records its calls.
 
-    `statuses` is the result of raft_info with `nodes_only`. By default no server leads, and the call is not recorded.
+    `statuses` has the `nodes` for read_statuses. By default no server leads, and the call is not recorded.
     Likewise, the cluster has no record of its history by default.
     """
 
@@ -113,11 +117,12 @@ class Servers:
         self.answers, self.asked = answers, list[tuple[str, ModuleResult]]()
 
     def __call__(self, module: str, tolerate: bool = False, **options: t.Any) -> ModuleResult:
-        name = "statuses" if options.get("nodes_only") else module
-        if name == "statuses" and name not in self.answers:
-            return {"nodes": []}
-        if name == "snapshot_history" and name not in self.answers:
-            return {"has_record": False, "lineage": []}
-        self.asked.append((module, options))
+        name, options = named(module, options)
+        if name not in self.answers and name in UNRECORDED:
+            return UNRECORDED[name]
+        self.asked.append((name, options))
         found = self.answers[name]
-        return t.cast("ModuleResult", found.pop(0) if isinstance(found, list) else found)
+        found = found.pop(0) if isinstance(found, list) else found
+        if isinstance(found, RaftError):
+            raise found
+        return found["nodes"] if name == "statuses" else found

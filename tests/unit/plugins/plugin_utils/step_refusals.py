@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 RULES = {rule for playbook in PLAYBOOKS.values() for rule in playbook.rules}
 STEPS = {
@@ -53,9 +54,9 @@ class Recording:
         try:
             result = self._run_module(module, *arguments, **options)
         except RaftError as error:
-            self._outcomes[module].append(error)
+            self._outcomes[named(module, {})[0]].append(error)
             raise
-        self._outcomes[module].append(result)
+        self._outcomes[named(module, {})[0]].append(result)
         return result
 
     def replay(self):
@@ -63,9 +64,10 @@ class Recording:
         remaining = {module: list(outcomes) for module, outcomes in self._outcomes.items()}
 
         def run_module(module, *arguments, **options):
-            if not remaining.get(module):
+            name, _options = named(module, {})
+            if not remaining.get(name):
                 return self._run_module(module, *arguments, **options)
-            outcome = remaining[module].pop(0)
+            outcome = remaining[name].pop(0)
             if isinstance(outcome, RaftError):
                 raise outcome
             return outcome
@@ -93,8 +95,12 @@ def on_all_paths(function):
         try:
             result = function(inputs, *arguments, **options)
         except RaftError as error:
-            repeat(str(error))
-            raise
+            refusal = error
+        else:
+            refusal = None
+        if refusal:  # Inside the handler, a replayed error would get this one as its context.
+            repeat(str(refusal))
+            raise refusal
         if _is_error(result):
             repeat(result)
         return result

@@ -48,7 +48,7 @@ def playbooks(tmp_path, monkeypatch):
 
 def plan_build(initialized, unseen_settings="", **variables):
     servers = Servers(
-        raft_info={"nodes": [{"initialized": initialized}]}, raft_preflight={**JUDGED, "initialized": initialized}
+        raft_info={"nodes": [{"initialized": initialized}]}, preflight={**JUDGED, "initialized": initialized}
     )
     return run_step(
         run_inputs("build", **variables),

@@ -58,7 +58,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 def test_joining_servers_are_selected(
     judged: ModuleResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int
 ) -> None:
-    found = build.build(run_inputs(**given), Servers(raft_preflight={**JUDGED, **judged}), {})
+    found = build.build(run_inputs(**given), Servers(preflight={**JUDGED, **judged}), {})
     assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
 
 
@@ -73,7 +73,7 @@ def test_joining_servers_are_selected(
 )
 def test_only_holdfast_servers_join_in_parallel(server: str, given: dict[str, t.Any], at_once: bool) -> None:
     planned = run_inputs(hosts={"n1": {"_holdfast_node_seen": {"server": server}}}, **given)
-    assert build.build(planned, Servers(raft_preflight=JUDGED), {})["joins_at_once"] is at_once
+    assert build.build(planned, Servers(preflight=JUDGED), {})["joins_at_once"] is at_once
 
 
 @pytest.mark.parametrize(
@@ -89,23 +89,23 @@ def test_only_holdfast_servers_join_in_parallel(server: str, given: dict[str, t.
 def test_a_host_that_is_up_to_date_is_not_visited_again(
     seen: ModuleResult, certificates_due: bool, installs: bool
 ) -> None:
-    servers = Servers(raft_preflight={**JUDGED, "certificates_due": certificates_due})
+    servers = Servers(preflight={**JUDGED, "certificates_due": certificates_due})
     found = build.build(run_inputs(hosts={"n1": {"_holdfast_node_seen": seen}}), servers, {})
     assert ("n1" in found["installing"]) is installs
 
 
 @pytest.mark.parametrize("certificates_due", [False, True])
 def test_the_summary_reads_the_servers_again_if_a_host_changes(certificates_due: bool) -> None:
-    servers = Servers(raft_preflight={**JUDGED, "settled": True, "certificates_due": certificates_due})
+    servers = Servers(preflight={**JUDGED, "settled": True, "certificates_due": certificates_due})
     hosts = {host: {"_holdfast_node_seen": {"running": True}} for host in run_inputs().members}
     assert build.build(run_inputs(hosts=hosts), servers, {})["settled"] is not certificates_due
 
 
 def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     judged = {**JUDGED, "initialized": False}
-    assert build.build(run_inputs(), Servers(raft_preflight=judged), {})["api"]["token_file"].endswith("init.json")
+    assert build.build(run_inputs(), Servers(preflight=judged), {})["api"]["token_file"].endswith("init.json")
     with pytest.raises(RaftError, match="No server of the inventory is initialised; build the cluster first"):
-        step("grow", "plan")(run_inputs("grow"), Servers(raft_preflight=judged), {})
+        step("grow", "plan")(run_inputs("grow"), Servers(preflight=judged), {})
 
 
 @pytest.mark.parametrize(
@@ -119,7 +119,7 @@ def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
     ],
 )
 def test_the_rotation_mode_selects_the_certificates_to_reissue(rotate: str, given: dict, options: ModuleResult) -> None:
-    run_module = Servers(raft_preflight=JUDGED)
+    run_module = Servers(preflight=JUDGED)
     found = build.build(run_inputs("rotate_certificates", holdfast_rotate=rotate, **given), run_module, {})
     assert {
         name: found["pki"].get(name) for name in ("new_keys", "older_than", "ca_rotation") if name in found["pki"]
@@ -156,7 +156,7 @@ OTHERS: dict[str, dict[str, t.Any]] = {"n1": UNIT, "n2": UNIT}
 def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str, t.Any], text: str) -> None:
     def restart() -> ModuleResult:
         return build.rolling_restart(
-            run_inputs("rolling_restart", **given), Servers(raft_preflight={**JUDGED, **judged}), {}
+            run_inputs("rolling_restart", **given), Servers(preflight={**JUDGED, **judged}), {}
         )
 
     if not text:
@@ -167,9 +167,7 @@ def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str
 
 
 def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
-    found = build.rolling_restart(
-        run_inputs("rolling_restart", holdfast_reboot="yes"), Servers(raft_preflight=JUDGED), {}
-    )
+    found = build.rolling_restart(run_inputs("rolling_restart", holdfast_reboot="yes"), Servers(preflight=JUDGED), {})
     assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
 
 
@@ -294,14 +292,14 @@ def test_a_restore_selects_the_token_to_continue_with(
 
 def test_the_seal_key_is_generated_once(tmp_path: pathlib.Path) -> None:
     wish = {"holdfast_secrets_dir": str(tmp_path), "holdfast_seal": {"static": {}}}
-    new, there = Servers(raft_preflight=JUDGED), Servers(raft_preflight={**JUDGED, "automatic": True})
+    new, there = Servers(preflight=JUDGED), Servers(preflight={**JUDGED, "automatic": True})
     assert build.build(run_inputs(**wish), new, {})["seal_key_due"], "also where the servers had shares until now"
     with pytest.raises(
         RaftError, match=r"seal\.key is not on this controller, .* Copy it from the controller that built the cluster"
     ):
         build.build(run_inputs(**wish), there, {})
     assert build.build(
-        run_inputs(**wish), Servers(raft_preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {}
+        run_inputs(**wish), Servers(preflight={**JUDGED, "automatic": True, "seal_type": "transit"}), {}
     )["seal_key_due"]
     path = str(tmp_path / "seal.key")
     assert generate_seal_key(False, path)
@@ -330,7 +328,7 @@ def test_audit_devices_are_enabled_through_the_api_only_where_needed(
 ) -> None:
     seen = {"n1": {"_holdfast_node_seen": {"server": server}}}
     wish = run_inputs(**{"holdfast_audit": [{"type": "file"}], "hosts": seen, **given})
-    assert build.build(wish, Servers(raft_preflight={**JUDGED, "initialized": initialized}), {})["audited"] is audited
+    assert build.build(wish, Servers(preflight={**JUDGED, "initialized": initialized}), {})["enables_audit"] is audited
 
 
 @pytest.mark.parametrize(
@@ -417,7 +415,7 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
 def test_the_restart_lock_names_the_run_and_outlasts_another_run(
     given: dict[str, t.Any], description: str, timeout: int
 ) -> None:
-    turn = build.build(run_inputs(**given), Servers(raft_preflight=JUDGED), {})["turn"]
+    turn = build.build(run_inputs(**given), Servers(preflight=JUDGED), {})["turn"]
     assert turn["description"].startswith(description)
     assert turn["timeout"] == timeout
 
@@ -426,9 +424,7 @@ def test_the_restart_lock_names_the_run_and_outlasts_another_run(
     ("given", "shares_file"), [({}, "/home/ada/prod/secrets/init.json"), ({"holdfast_leave_sealed": True}, "")]
 )
 def test_joining_servers_get_no_keys_if_the_key_holders_unseal(given: dict[str, t.Any], shares_file: str) -> None:
-    assert (
-        build.build(run_inputs(**given), Servers(raft_preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
-    )
+    assert build.build(run_inputs(**given), Servers(preflight=JUDGED), {})["join_keys"]["shares_file"] == shares_file
 
 
 @pytest.mark.parametrize(
@@ -745,5 +741,5 @@ def test_a_key_file_from_before_an_adoption_stays(tmp_path, name, owners, stays)
 )
 def test_the_play_that_configures_has_hosts_only_if_it_has_work(variables, has_work):
     hosts = {host: {"_holdfast_node_seen": {"server": "Vault 2.0.1"}} for host in ("n1", "n2", "n3")}
-    plan = step("build", "plan")(run_inputs("build", hosts=hosts, **variables), Servers(raft_preflight=JUDGED), {})
+    plan = step("build", "plan")(run_inputs("build", hosts=hosts, **variables), Servers(preflight=JUDGED), {})
     assert plan.get("configuring", []) == (["n1", "n2", "n3"] if has_work else [])

@@ -21,7 +21,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import adopted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import preflight_options
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import request_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import check_limit
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES, all_checks_except, expecting
@@ -338,7 +338,7 @@ def planned(reports=None, answers=None, restarting=tuple(ALL), **variables):
         "raft_info": serving(),
         "raft_keys_info": PROVEN,
         "audit_devices": {"present": {}},
-        "raft_preflight": {**JUDGED, "restarting": list(restarting)},
+        "preflight": {**JUDGED, "restarting": list(restarting)},
     }
     return step("adopt", "plan")(run, Servers(**{**defaults, **(answers or {})}), {})
 
@@ -356,7 +356,7 @@ def test_a_snapshot_comes_first_and_an_adopted_server_leads_before_the_last_one_
 def test_an_undo_does_not_compare_the_audit_devices_that_it_does_not_apply(playbook, undoes, is_compared):
     hosts = {name: {"_holdfast_node_seen": {"server": "OpenBao 2.6.2"}} for name in ALL}
     run = run_inputs(playbook, hosts=hosts, holdfast_audit=[{"type": "file"}], holdfast_undo_adoption=undoes)
-    assert bool(preflight_options(run)["audit_devices"]) == is_compared
+    assert bool(request_of(run, []).audit_devices) == is_compared
 
 
 def test_a_repeated_run_can_also_roll_back_the_servers_of_the_first():
@@ -428,7 +428,7 @@ def test_the_keys_must_be_valid_unless_others_unseal(seal_type, status, error):
             "relative path",
             True,
         ),
-        ({"raft_preflight": {**JUDGED, "waiting": ALL}}, "holdfast_restart is false", True),
+        ({"preflight": {**JUDGED, "waiting": ALL}}, "holdfast_restart is false", True),
     ],
 )
 def test_which_clusters_cannot_be_adopted(answers, error, stops_a_repeated_run):

@@ -10,7 +10,6 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 def test_an_upgrade_does_not_validate_the_configuration() -> None:
     config = [{"path": "sys/mounts/team", "data": {"colour": "red"}}]
     assert "holdfast_config is invalid" in first_error(run_inputs(holdfast_config=config))
-    assert first_error(run_inputs(holdfast_config=config, _hf_part_of="upgrade")) == ""
     assert first_error(run_inputs("upgrade", holdfast_config=config)) == ""
 
 

@@ -21,9 +21,11 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import conv
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import stages as migrate_stages
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.clusters import Clusters
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.record import Record
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.server_work import NewCluster
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import paths
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 STEPS = ("plan", "save", "restore", "unseal", "prove", "settle", "release", "end")
 READING = ("raft_info", "raft_keys_info", "migration_check")
@@ -50,6 +52,10 @@ def controller(monkeypatch, clock):
     monkeypatch.setattr(converter, "sys", types.SimpleNamespace(platform="linux", version_info=(3, 11)))
     # Each of the many runs would resolve the same paths again.
     monkeypatch.setattr(paths, "playbook_dir_variants", functools.cache(paths.playbook_dir_variants))
+
+
+FUNCTIONS = ("read_new_cluster", "read_declared", "read_rotations", "tidy_copy", "revoke_jobs")
+RESULTS = {"convert_snapshot": "report", "read_declared": "declared", "read_rotations": "rotations"}
 
 
 class Killed(BaseException):
@@ -201,23 +207,29 @@ class World:
         if self.lifetime == -1:
             raise Killed
 
-    def module(self, module, tolerate=False, **options):
+    def module(self, target, tolerate=False, **options):
+        module, options = named(target, options)
+        options.update(options.pop("options", {}))
         act = self.act if module not in READING else lambda: None
         act()
-        cluster = self.old if module == "migration_convert" or "//old" in options["url"][0] else self.new
+        cluster = self.old if module == "convert_snapshot" or "//old" in options["url"][0] else self.new
         name = " ".join(filter(None, (cluster.name, module, options.get("state"))))
         self.calls.append((name, options))
         given = self.answers.get(name, {})
         if given.get("failed") and not (given.get("needs_restart") or given.get("opened")):
             found = {"msg": f"{module} failed", **given}
-        elif module.startswith("migration_") and module != "migration_convert" and not self.accepts(cluster, options):
+        elif module.startswith(("migration_", *FUNCTIONS)) and not self.accepts(cluster, options):
             found = {"failed": True, "msg": "permission denied"}
         else:
             found = {**getattr(self, module)(cluster, **options), **given}
         act()
         if found.get("failed") and not tolerate:
             raise RaftError(found["msg"], *symptoms.of_result(found))
-        return found
+        if module == "read_new_cluster":
+            return NewCluster(**found)
+        if module == "statuses":
+            return found["nodes"]
+        return found.get(RESULTS.get(module), found)
 
     @staticmethod
     def accepts(cluster, options):
@@ -268,7 +280,7 @@ class World:
             cluster.index, self.writes = cluster.index + 1, self.writes - 1
         return found
 
-    def migration_convert(self, _cluster, path, dest="", **_options):
+    def convert_snapshot(self, _cluster, path, dest="", **_options):
         content = pathlib.Path(path).read_text()
         if dest:
             pathlib.Path(dest).write_text(f"{content}, converted")
@@ -291,8 +303,20 @@ class World:
             "accepted": list(filter(is_name, leave_behind)),
         }
 
-    def migration_target(self, _cluster, **_options):
-        return {"contents": [], "rotations": {}, "declared": {ROLE.route: ["username"]}}
+    def read_new_cluster(self, _cluster, **_options):
+        return {"contents": [], "types": {}, "admits_tls12": {}}
+
+    def read_declared(self, _cluster, **_options):
+        return {"declared": {ROLE.route: ["username"]}}
+
+    def read_rotations(self, _cluster, **_options):
+        return {"rotations": {}}
+
+    def tidy_copy(self, _cluster, **_options):
+        return {}
+
+    revoke_jobs = tidy_copy
+    statuses = raft_info
 
     def migration_canaries(self, cluster, state, **_options):
         assert self.stage != "none", "canaries without a record would never be removed"
@@ -347,8 +371,8 @@ def test_a_move_is_proven_and_happens_once(tmp_path, target, restored):
     )
     (proof,) = world.called("new migration_proof compared")
     assert proof["report"].get("kept_tokens") == (["root"] if target == "holdfast" else None)
-    removing, revoking = world.called("new migration_target")[-2:]
-    assert (removing["remove"], revoking["revoke_jobs_of"]) == (["aws/"], world.old.hosts)
+    (removing,), (revoking,) = world.called("new tidy_copy"), world.called("new revoke_jobs")
+    assert (removing["remove"], revoking["hosts"]) == (["aws/"], world.old.hosts)
     assert world.called("new copy")[0]["snapshot"] == restored
     world.calls.clear()
     assert world.run()["moved"] == world.new.hosts
@@ -420,11 +444,11 @@ def test_a_killed_return_is_finished_by_any_run(tmp_path, back):
 @pytest.mark.parametrize(
     ("name", "answer", "stage", "cause"),
     [
-        ("old migration_convert", {"failed": True}, "none", "migration_convert failed"),
-        ("old migration_convert", {"report": NOT_ACCEPTED}, "none", "holdfast_leave_behind=aws/"),
+        ("old convert_snapshot", {"failed": True}, "none", "convert_snapshot failed"),
+        ("old convert_snapshot", {"report": NOT_ACCEPTED}, "none", "holdfast_leave_behind=aws/"),
         ("new raft_snapshot restored", {"failed": True}, "returned", "raft_snapshot failed"),
         ("new raft_unseal", {"failed": True}, "returned", "raft_unseal failed"),
-        ("new migration_target", {"failed": True}, "returned", "migration_target failed"),
+        ("new tidy_copy", {"failed": True}, "returned", "tidy_copy failed"),
         ("new migration_proof compared", {"failed": True}, "returned", "migration_proof failed"),
     ],
 )
@@ -438,7 +462,7 @@ def test_a_failure_after_the_stop_puts_the_old_cluster_back(tmp_path, name, answ
     world.assert_back()
 
 
-@pytest.mark.parametrize("name", ["new raft_snapshot restored", "new migration_target"])
+@pytest.mark.parametrize("name", ["new raft_snapshot restored", "new tidy_copy"])
 def test_the_last_error_has_the_advice_for_its_cause(tmp_path, name):
     world = World(tmp_path)
     world.run(STEPS[:2])
@@ -490,7 +514,7 @@ def test_the_converter_tries_the_new_clusters_seal(tmp_path):
     world = World(tmp_path)
     world.answers = {"old raft_keys_info": STATIC, "new raft_keys_info": STATIC}
     world.assert_moved(world.run(holdfast_seal={"static": {}}))
-    seals = {(options["seal"], options["seal_key_file"]) for options in world.called("old migration_convert")}
+    seals = {(options["seal"], options["seal_key_file"]) for options in world.called("old convert_snapshot")}
     assert seals == {('{"static": {}}', f"{tmp_path}/new/secrets/seal.key")}
 
 
@@ -614,8 +638,8 @@ def test_the_old_cluster_stays_stopped_while_a_copy_runs_without_responding(tmp_
 
 def test_a_cluster_of_unknown_contents_does_not_count_as_empty(tmp_path):
     world = World(tmp_path)
-    world.answers["new migration_target"] = {"failed": True}
-    with pytest.raises(RaftError, match="migration_target failed"):
+    world.answers["new read_new_cluster"] = {"failed": True}
+    with pytest.raises(RaftError, match="read_new_cluster failed"):
         world.run(**OVERRIDES)
     world.assert_untouched()
 
@@ -661,7 +685,7 @@ def test_a_return_without_a_leader_is_not_reported_as_done(tmp_path):
 def test_a_repeated_run_examines_the_new_cluster_again(tmp_path):
     world = World(tmp_path)
     world.run(STEPS[:2])
-    world.answers["new migration_target"] = {"contents": ["apps/"]}
+    world.answers["new read_new_cluster"] = {"contents": ["apps/"]}
     with pytest.raises(RaftError, match="is not empty"):
         world.run()
     assert (world.stage, world.old.serves, world.out_of_service) == ("begun", True, [])
@@ -670,7 +694,7 @@ def test_a_repeated_run_examines_the_new_cluster_again(tmp_path):
 @pytest.mark.parametrize(
     ("answers", "message"),
     [
-        ({"new migration_target": {"contents": ["apps/"]}}, "is not empty, and the move would replace its data: apps/"),
+        ({"new read_new_cluster": {"contents": ["apps/"]}}, "is not empty, and the move would replace its data: apps/"),
         ({"old raft_info": {"sealed": ["old2"]}}, "legacy must be in service"),
         ({"new raft_info": {"not_answering": ["new2"]}}, "holdfast must be in service"),
         ({"new raft_info": {"members": []}}, "holdfast cannot be read"),
@@ -695,7 +719,7 @@ def test_a_repeated_run_examines_the_new_cluster_again(tmp_path):
         ({"old raft_info": {"failed": True}}, "legacy cannot be read"),
         ({"old raft_snapshot": {"failed": True}}, "The trial of the move failed"),
         ({"old migration_check": {"refusals": ["The token would not last"]}}, "The token would not last"),
-        ({"old migration_convert": {"report": NOT_ACCEPTED}}, "holdfast_leave_behind=aws/"),
+        ({"old convert_snapshot": {"report": NOT_ACCEPTED}}, "holdfast_leave_behind=aws/"),
     ],
 )
 def test_a_move_that_could_lose_data_is_refused_before_any_change(tmp_path, answers, message):
@@ -711,7 +735,7 @@ def test_one_run_gives_every_reason(tmp_path):
     world = World(tmp_path, target="OpenBao")
     world.items = [[SCHEDULED]]
     world.answers = {
-        "new migration_target": {"contents": ["apps/"]},
+        "new read_new_cluster": {"contents": ["apps/"]},
         "old migration_check": {**NOT_ACCEPTED, "refusals": ["A plugin"]},
     }
     with pytest.raises(RaftError, match=f"is not empty.*A plugin.*holdfast_leave_behind=aws/,{FINDING}"):
@@ -768,15 +792,13 @@ def test_the_declared_fields_count_if_the_key_service_is_unavailable(tmp_path):
     world.copy = Refused("the key service cannot be reached")
     with pytest.raises(RaftError, match=FINDING):
         world.run()
-    assert (len(world.called("new copy")), world.called("new migration_target")[-1]["declare"]) == (1, ["database"])
+    assert (len(world.called("new copy")), world.called("new read_declared")[-1]["types"]) == (1, ["database"])
 
 
 def test_a_setting_that_the_converter_changes_needs_no_consent(tmp_path):
     world = World(tmp_path)
     changed = [{"name": ROLE.name, "field": "rotation_schedule"}]
-    world.answers["old migration_convert"] = {
-        "report": {"left_behind": [], "refusals": [], "changed_settings": changed}
-    }
+    world.answers["old convert_snapshot"] = {"report": {"left_behind": [], "refusals": [], "changed_settings": changed}}
     world.items, world.copy = [[SCHEDULED]], [ROLE._replace(fields={"username": "other"})]
     with pytest.raises(RaftError, match=rf"holdfast_leave_behind={ROLE.name}:username\)"):
         world.run()
@@ -790,7 +812,7 @@ def test_an_accepted_finding_reaches_the_proof_and_not_the_converter(tmp_path):
     result = world.run(holdfast_leave_behind=[FINDING, "pki/", "db/config/gone:field"])
     world.assert_moved(result)
     assert FINDING in world.called("new migration_proof compared")[0]["report"]["accepted"]
-    assert {tuple(options["leave_behind"]) for options in world.called("old migration_convert")} == {("pki/",)}
+    assert {tuple(options["leave_behind"]) for options in world.called("old convert_snapshot")} == {("pki/",)}
     assert sum(line.startswith(f"differs: {FINDING}") for line in world.said) == 1
     assert "note: holdfast_leave_behind accepts differences that were not found: db/config/gone:field" in world.said
 
@@ -808,7 +830,7 @@ def test_an_accepted_finding_reaches_the_proof_and_not_the_converter(tmp_path):
 def test_a_user_or_role_stays_behind_only_with_consent(tmp_path, kind, name, needs_consent):
     world = World(tmp_path)
     lost = [{"kind": kind, "name": name, "reason": "it requires MFA"}]
-    world.answers["old migration_convert"] = {"report": {"left_behind": [], "refusals": [], "log_in_again": lost}}
+    world.answers["old convert_snapshot"] = {"report": {"left_behind": [], "refusals": [], "log_in_again": lost}}
     with (
         pytest.raises(RaftError, match=f"holdfast_leave_behind={name}:missing")
         if needs_consent
@@ -838,7 +860,7 @@ OURS = {"db/static-roles/a": "2026-01-01T00:00:00Z", "ldap/static-role/b": "2026
 def test_going_back_names_the_rotated_passwords(tmp_path, answer, warning):
     world = World(tmp_path)
     world.run()
-    world.answers = {"old migration_target": {"rotations": OURS}, "new migration_target": answer}
+    world.answers = {"old read_rotations": {"rotations": OURS}, "new read_rotations": answer}
     assert [warning in line for line in world.run(holdfast_back=True)["summary"][1:]] == [True] * bool(warning)
 
 
@@ -942,10 +964,9 @@ def test_only_a_conversion_needs_more_of_the_controller(tmp_path, monkeypatch, s
 def test_the_loss_of_tls12_needs_the_operators_choice(tmp_path):
     world = World(tmp_path)
     world.answers["old migration_check"] = {"admits_tls12": {"https://old1:8200": True}}
-    world.answers["new migration_target"] = {"admits_tls12": {"https://new1:8200": False}}
+    world.answers["new read_new_cluster"] = {"admits_tls12": {"https://new1:8200": False}}
     with pytest.raises(RaftError, match=r"The old cluster admits TLS 1\.2 and the new one does not"):
         world.run()
-    assert world.called("new migration_target")[0]["probe_tls"]
     assert not world.out_of_service
     world.run(holdfast_node_tls_min_version="tls13")
     assert world.stage == "done"

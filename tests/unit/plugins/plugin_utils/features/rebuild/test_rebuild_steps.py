@@ -8,6 +8,7 @@ import os
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import backup_path
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import histories
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot.steps import rollback_path
@@ -20,6 +21,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.guards import (
     record_owners,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 SNAPSHOT = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 2, "secret_threshold": 2}
 NEWEST = "holdfast-1a2b3c4d-20200102T000000Z.snap"
@@ -178,8 +180,9 @@ def test_no_old_server_may_respond_at_a_known_address(rebuild, tmp_path, host, s
         write(tmp_path, {"unfinished-rebuild/keys.json.pending": ""})
     old_server = {"url": f"https://{host}:8200", "reachable": True, "initialized": True, "sealed": False, **status}
 
-    def run_module(_module, url=(), **_options):
-        return {**SNAPSHOT, "nodes": [old_server] if old_server["url"] in url else []}
+    def run_module(module, url=(), **options):
+        nodes = [old_server] if old_server["url"] in url else []
+        return nodes if named(module, options)[0] == "statuses" else {**SNAPSHOT, "nodes": nodes}
 
     for overrides in ({}, OVERRIDES):
         with expecting("The old cluster still answers" if is_refused else ""):
@@ -286,12 +289,10 @@ def test_a_newer_snapshot_on_the_controller_stops_a_rebuild_from_the_schedule(re
     assert chosen(rebuild(**variables, holdfast_restore_from=scheduled))[1] == []
 
 
-@pytest.mark.parametrize(
-    "record", [{"has_record": False, "lineage": []}, {"has_record": True, "lineage": ["h5e0e84000000"]}]
-)
+@pytest.mark.parametrize("record", [None, Record(lineage="h5e0e84000000")])
 def test_the_controllers_snapshots_follow_the_history(rebuild, tmp_path, record):
     run = rebuild(holdfast_snapshot_keep=1)
-    servers = running(snapshot_history=record)
+    servers = running(update_record=record)
     assert histories.start(run, servers, "h5e0e84000000")["warnings"] == []
     newest = save(run, servers)
     assert "-1a2b3c4d-h5e0e84000000-" in newest
@@ -322,7 +323,7 @@ def test_a_new_history_descends_from_that_of_a_copied_snapshot(rebuild, tmp_path
 
 def test_a_history_that_cannot_be_recorded_causes_warnings(rebuild, tmp_path):
     run = rebuild(holdfast_snapshot_dir=str(tmp_path / "secrets" / "init.json" / "snapshots"))
-    servers = running(snapshot_history={"failed": True, "msg": "permission denied"})
+    servers = running(update_record=RaftError("permission denied"))
     in_cluster, on_controller = histories.start(run, servers, "h5e0e84000000")["warnings"]
     assert ("permission denied" in in_cluster, "Not a directory" in on_controller) == (True, True)
 

@@ -81,7 +81,7 @@ class Recovery:
             for name, values in self.hosts.items()
         ]
         return self.run(
-            "plan", statuses=[{"nodes": nodes}, {"nodes": [elsewhere]}], raft_preflight={"certificates_due": False}
+            "plan", statuses=[{"nodes": nodes}, {"nodes": [elsewhere]}], preflight={"certificates_due": False}
         )
 
     def stop(self, **reports):
@@ -370,7 +370,7 @@ def test_the_unseal_keys_are_checked_before_a_server_stops(variables, auto_unsea
     run = Recovery(variables, n1=data(auto_unseal=auto_unseal))
     found = run.plan()
     module, options = run.servers.asked[-1]
-    assert (module, options["recovery"], options["leave_sealed"]) == ("raft_preflight", True, not needs_keys)
+    assert (module, options["recovery"], options["leave_sealed"]) == ("preflight", True, not needs_keys)
     assert (bool(found["join_keys"]["shares_file"]), found["leave_sealed"]) == (needs_keys, leave_sealed)
 
 

@@ -279,8 +279,6 @@ def test_metadata_in_a_folder_does_not_hide_the_value_from_an_older_snapshot(clu
 
 
 def test_the_action_reaches_the_cluster_without_a_module(lab, tmp_path, monkeypatch):
-    """The helpers for modules may use any attribute of AnsibleModule."""
-    monkeypatch.setattr(module_base, "mask", lambda module, _secrets: module.log("masked"))
     monkeypatch.setattr(module_base, "register_secrets", (registered := []).extend)
     monkeypatch.setattr("resource.setrlimit", mock.Mock())
     monkeypatch.setattr(secret_recovery.RecoveryTask, "recover", lambda _task, live: live.leader.get("sys/mounts"))
@@ -294,4 +292,4 @@ def test_the_action_reaches_the_cluster_without_a_module(lab, tmp_path, monkeypa
     result = action.run(task_vars={"holdfast_plan": {"home": str(tmp_path)}, "holdfast_api": api})
     assert result["failed"]
     assert f"in {token_file}" in result["msg"]
-    assert registered == ["revoked-token"]
+    assert registered == [api["token"], "revoked-token"]

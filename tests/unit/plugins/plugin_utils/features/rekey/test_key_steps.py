@@ -199,7 +199,7 @@ def test_decommission_saves_every_key_of_the_last_snapshot(home):
 
 def rotation(home, proofs, there=("n1", "n2", "n3")):
     home.add(*KEYS)
-    servers = Servers(raft_preflight=JUDGED, raft_keys_info={**PROOFS, **proofs}, raft_info=members(*there))
+    servers = Servers(preflight=JUDGED, raft_keys_info={**PROOFS, **proofs}, raft_info=members(*there))
     return home.run("rekey", "plan", servers, holdfast_rotate_seal_key=True, **STATIC, **OVERRIDES)
 
 
@@ -288,13 +288,18 @@ SEALED = {**members(), "leader": "", "sealed": URLS}
     ("other", "variables", "info", "true"),
     [
         (None, {}, members("n1"), {"backup"}),
-        (None, {"holdfast_force": True, "holdfast_backup": False}, members("n1"), {"forced"}),
+        (None, {"holdfast_force": True, "holdfast_backup": False}, members("n1"), {"allows_other_keys"}),
         (None, {}, SEALED, {"backup"}),
-        ("other keys", {}, members("n1"), {"backup", "forced", "replaces_keys"}),
-        ("secrets/init.json", {}, members("n1"), {"backup", "forced"}),
-        ("other keys", {"holdfast_shares_command": "pass"}, members("n1"), {"backup", "forced"}),
-        ("other keys", {}, {**members(), "sealed": URLS[1:]}, {"backup", "forced", "replaces_keys", "resumed"}),
-        ("other keys", {}, SEALED, {"backup", "forced", "replaces_keys", "resumed", "unsealing"}),
+        ("other keys", {}, members("n1"), {"backup", "allows_other_keys", "replaces_keys"}),
+        ("secrets/init.json", {}, members("n1"), {"backup", "allows_other_keys"}),
+        ("other keys", {"holdfast_shares_command": "pass"}, members("n1"), {"backup", "allows_other_keys"}),
+        (
+            "other keys",
+            {},
+            {**members(), "sealed": URLS[1:]},
+            {"backup", "allows_other_keys", "replaces_keys", "resumed"},
+        ),
+        ("other keys", {}, SEALED, {"backup", "allows_other_keys", "replaces_keys", "resumed", "unsealing"}),
     ],
 )
 def test_what_a_restore_forces_saves_and_resumes(home, other, variables, info, true):
@@ -302,7 +307,9 @@ def test_what_a_restore_forces_saves_and_resumes(home, other, variables, info, t
     keys = home.add("given.json", text=other) if other else ""
     servers = Servers(raft_info=info, raft_keys_info=PROOFS)
     found = home.run("restore", "plan", servers, holdfast_restore_shares_file=keys, **variables)
-    assert {name for name in ("backup", "forced", "replaces_keys", "resumed", "unsealing") if found[name]} == true
+    assert {
+        name for name in ("backup", "allows_other_keys", "replaces_keys", "resumed", "unsealing") if found[name]
+    } == true
     assert found["restore_token"]["token_file"] == (keys if "resumed" in true else found["api"]["token_file"])
 
 
@@ -320,7 +327,7 @@ def test_the_two_overrides_of_a_restore_are_separate(home, other, variables, for
     keys = home.add("given.json", text=other) if other else ""
     servers = Servers(raft_info=members("n1"), raft_keys_info=PROOFS)
     found = home.run("restore", "plan", servers, holdfast_restore_shares_file=keys, **variables)
-    assert (found["forced"], found["allows_newer_token"]) == (forced, allows_newer_token)
+    assert (found["allows_other_keys"], found["allows_newer_token"]) == (forced, allows_newer_token)
     assert found["dump_api"]["shares_file"] == (keys or found["api"]["shares_file"])
     assert (f"{home.path}/old-keys" in found["directories"]) == bool(other)
 
@@ -333,7 +340,7 @@ def test_an_interrupted_restore_is_noticed_although_the_token_still_works(home, 
     stored_keys = home.add("secrets/init.json")
     servers = Servers(raft_info=members("n1"), raft_keys_info=proofs)
     planned = home.run("restore", "plan", servers, holdfast_restore_shares_file=home.add("before-rekey.json"))
-    outcome = home.run("restore", "end", earlier=planned, result={"backup_file": "/s/second.snap"})
+    outcome = home.run("restore", "report_restore", earlier=planned, result={"backup_file": "/s/second.snap"})
     assert outcome["old_keys_file"].endswith("second.snap.keys.json") != resumed
     assert ("interrupted restore" in str(planned.get("warnings"))) == resumed
     assert dict(servers.asked)["raft_keys_info"]["shares_file"] == stored_keys
@@ -393,7 +400,7 @@ def test_a_cluster_counts_as_rebuilt_only_if_it_rejects_the_snapshots_keys(home,
     ],
 )
 def test_a_restore_says_what_is_left_to_do(home, result, variables, true):
-    found = home.run("restore", "end", earlier={"resumed": False}, result=result, **variables)
+    found = home.run("restore", "report_restore", earlier={"resumed": False}, result=result, **variables)
     assert {name for name in ("retired_keys", "unused_database") if found[name]} == true
 
 

@@ -161,9 +161,9 @@ def test_a_repetition_never_replaces_the_keys_of_the_first_backup(restore, tmp_p
 )
 def test_only_another_clusters_data_starts_a_history(tmp_path, id_before, lineage, id_after, option):
     run = run_inputs("restore", holdfast_home=str(tmp_path), result={"cluster_id": id_before, "lineage": lineage})
-    servers = Servers(raft_info={"nodes": [{"cluster_id": id_after}]}, snapshot_history={})
+    servers = Servers(raft_info={"nodes": [{"cluster_id": id_after}]}, update_record=None)
     result = step("restore", "keep_history")(run, servers, {})
-    calls = [list(options) for module, options in servers.asked if module == "snapshot_history"]
+    calls = [list(options) for module, options in servers.asked if module == "update_record"]
     assert calls == ([[option]] if option else [])
     assert bool(result["history"]) == (option == "started")
 

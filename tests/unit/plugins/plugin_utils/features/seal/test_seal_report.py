@@ -8,7 +8,6 @@ from unittest import mock
 import pytest
 from framework.next_steps import steps_in
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, run_step
@@ -39,8 +38,7 @@ def report(product, states, sealed, forwarding="", result=None, **options):
         Node(url=url, product=product * (state not in "?x"), **STATES[state]).as_dict()
         for url, state in zip(urls("12345"), states)
     ]
-    if result is None or result:
-        result = {"check_follows": True, "forwarding": urls(forwarding), **(result or {})}
+    result = {"forwarding": urls(forwarding), **(result or {})}
     options.setdefault("hosts", {f"n{number + 1}": {} for number in range(len(states))})
     run = run_inputs("seal", result={"sealed": urls(sealed), **result}, holdfast_cluster_name="prod", **options)
     return run_step(run, "report_seal", run.described(), Servers(statuses={"nodes": nodes}))
@@ -128,12 +126,6 @@ def test_a_member_outside_the_inventory_counts():
 def test_an_error_of_the_module_fails_the_run(limit):
     found = report("Vault", "ssu", "12", "3", {"msg": "n3 answered 500"}, limit=limit)
     assert (found["summary"][0].startswith("secrets may still be read"), found["fault"]) == (True, "n3 answered 500")
-
-
-def test_a_copy_of_an_earlier_playbook_gets_the_same_result():
-    assert report("OpenBao", "ssu", "12", result={})["summary"][0] == SAFE
-    with pytest.raises(RaftError, match="one of n2, n3 could be elected"):
-        report("OpenBao", "su?", "1", result={})
 
 
 def test_a_local_server_is_stopped_by_its_supervisor():

@@ -77,7 +77,7 @@ class Cluster:
         inputs = dataclasses.replace(inputs, warn=self.warnings.append)
         is_due = inputs.paths.certificates.issued_by_us and bool(store.due(pki_options(inputs)))
         nodes = [{"url": url, "clock_offset": offset} for url, offset in zip(URLS, server_offsets)]
-        servers = Servers(raft_preflight={**JUDGED, "certificates_due": is_due}, statuses={"nodes": nodes})
+        servers = Servers(preflight={**JUDGED, "certificates_due": is_due}, statuses={"nodes": nodes})
         plan = {
             **inputs.described(),
             **find_step(inputs.playbook, "plan").function(inputs, servers, {}),

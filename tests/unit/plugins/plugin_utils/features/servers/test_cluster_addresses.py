@@ -30,7 +30,7 @@ def plan(hosts, playbook="build", statuses=(), info=None, **variables):
     warnings = []
     inputs = dataclasses.replace(inputs, warn=warnings.append)
     try:
-        servers = Servers(raft_preflight=JUDGED, statuses={"nodes": statuses}, raft_info=info)
+        servers = Servers(preflight=JUDGED, statuses={"nodes": statuses}, raft_info=info)
         step(playbook, "plan")(inputs, servers, {})
     except RaftError as exc:
         assert "Nothing was changed" in str(exc)

@@ -37,7 +37,7 @@ NO_RESTART = {"holdfast_restart": False}
 )
 def test_a_server_starts_empty_only_if_it_can_join_again(playbook, hosts, variables, error):
     run = run_inputs(playbook, hosts=dict(zip(["n1", "n2", "n3", "n4"], hosts)), **variables)
-    servers = Servers(raft_preflight=JUDGED)
+    servers = Servers(preflight=JUDGED)
     if error:
         with pytest.raises(RaftError, match=error):
             step(playbook, "plan")(run, servers, {})

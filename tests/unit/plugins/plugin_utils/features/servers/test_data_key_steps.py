@@ -10,6 +10,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.data_key import BEHIND, NO_LEADER
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.returned import Returned
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.work import Host, work_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import changes
@@ -22,6 +23,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 UNKNOWN = {"has_key": None, "obstacle": ""}
 MISSING = {"has_key": False, "obstacle": ""}
@@ -36,7 +38,7 @@ def plan_of(inputs, **entries):
 
 
 def reporting(rotated_at="", **states):
-    return Servers(data_key_info={"servers": states, "rotated_at": rotated_at, "is_denied": False})
+    return Servers(read_returned=Returned(states, rotated_at, is_denied=False))
 
 
 @pytest.mark.parametrize("playbook", ["build", "grow", "rolling_restart"])
@@ -52,13 +54,13 @@ def reporting(rotated_at="", **states):
 )
 def test_only_sealed_or_stopped_servers_of_openbao_and_vault_are_checked(playbook, preflight, installed, returning):
     hosts = {host: {"_holdfast_node_seen": {"server": installed}} for host in HOSTS}
-    planned = step(playbook, "plan")(run_inputs(playbook, hosts=hosts), Servers(raft_preflight=JUDGED | preflight), {})
+    planned = step(playbook, "plan")(run_inputs(playbook, hosts=hosts), Servers(preflight=JUDGED | preflight), {})
     assert planned["returning"] == returning
 
 
 def test_a_rolling_restart_begins_with_the_stopped_server():
     preflight = JUDGED | {"restarting": ["n2", "n3", "n1"], "unsealing": ["n3"]}
-    planned = step("rolling_restart", "plan")(run_inputs("rolling_restart"), Servers(raft_preflight=preflight), {})
+    planned = step("rolling_restart", "plan")(run_inputs("rolling_restart"), Servers(preflight=preflight), {})
     assert planned["restarting"] == ["n3", "n2", "n1"]
 
 
@@ -177,7 +179,7 @@ def test_unseal_tries_the_usual_token_and_then_none():
     token_options = []
 
     def run_module(module, **options):
-        if module == "data_key_info":
+        if named(module, options)[0] == "read_returned":
             token_options.append({name: value for name, value in options.items() if name in NO_TOKEN})
             if not token_options[-1]:
                 raise RaftError("the file has no token")

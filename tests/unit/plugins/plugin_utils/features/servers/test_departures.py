@@ -3,14 +3,12 @@
 
 from __future__ import annotations
 
-import importlib
 import itertools
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import steps as status
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.direct_requests import with_direct_requests
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
@@ -20,6 +18,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import run_target
 
 NO_LOGIN = {"_hf_reached": {"unreachable": True, "msg": "ada@n3: Permission denied (publickey)."}}
 LOGIN = {"_hf_reached": {"ping": "pong"}}
@@ -55,9 +54,8 @@ class Shrink:
         self.module("raft_peer", node_ids=["n3"], state="absent")
 
     def module(self, name, **options):
-        main = importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.{name}").main
         arguments = with_api_defaults(name, options, {**self.run.api(), "token": self.token})
-        return run_module(main, arguments, self.run.check_mode)
+        return run_target(name, arguments, self.run.check_mode)
 
     def finish(self):
         """Return the error and the warnings."""

@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     ],
 )
 def test_only_a_minority_does_not_count_on_a_leader(limit, preflight, may_lack_quorum):
-    planned = step("build", "plan")(run_inputs(limit=limit), Servers(raft_preflight={**JUDGED, **preflight}), {})
+    planned = step("build", "plan")(run_inputs(limit=limit), Servers(preflight={**JUDGED, **preflight}), {})
     assert (planned["may_lack_quorum"], planned["activates_first"]) == (may_lack_quorum, not may_lack_quorum)
 
 

@@ -40,7 +40,7 @@ def warnings_of(playbook="upgrade", host=None, preflight=None, leader=OLD, **var
     cluster = {"product": "OpenBao", "versions": [OLD], "restarting": ALL, "roles": dict.fromkeys(ALL, "voter")}
     nodes = [{"url": "https://n1:8200", "cluster_id": "1a2b3c4d", "version": leader, "is_leader": True}]
     servers = Servers(
-        raft_preflight={**JUDGED, **cluster, **(preflight or {})},
+        preflight={**JUDGED, **cluster, **(preflight or {})},
         raft_info={"nodes": nodes, "autopilot": autopilot, "membership_error": "", "observed": {"probes": {}}},
     )
     step(playbook, "plan")(dataclasses.replace(inputs, warn=warnings.append), servers, {})
@@ -147,6 +147,6 @@ def test_unmanaged_servers_that_cannot_be_mixed_get_no_warning(variables):
 
 def test_the_host_of_an_unmanaged_server_tells_its_node_id():
     hosts = {"n1": unmanaged(node_id="sec-1"), "n2": unmanaged(node_id="")}
-    servers = Servers(raft_preflight=JUDGED)
+    servers = Servers(preflight=JUDGED)
     step("rolling_restart", "plan")(run_inputs("rolling_restart", hosts=hosts, holdfast_service="openbao"), servers, {})
-    assert [host["node_id"] for host in dict(servers.asked)["raft_preflight"]["hosts"]] == ["sec-1", "n2"]
+    assert [host["node_id"] for host in dict(servers.asked)["preflight"]["hosts"]] == ["sec-1", "n2"]

@@ -23,7 +23,7 @@ def inspected(**facts: t.Any) -> dict[str, t.Any]:
 
 
 def built(hosts: t.Any, found: t.Any, **given: t.Any) -> t.Any:
-    return build.build(run_inputs(hosts=hosts, **given), Servers(raft_preflight={**JUDGED, **found}), {})
+    return build.build(run_inputs(hosts=hosts, **given), Servers(preflight={**JUDGED, **found}), {})
 
 
 @pytest.mark.parametrize(

@@ -25,11 +25,11 @@ def renamed(home, playbook="build", host=None, seen=None, others=None, **variabl
 
 
 def plan(inputs, port_state="open"):
-    servers = Servers(raft_preflight={**JUDGED, "certificates_due": inputs.paths.certificates.issued_by_us})
+    servers = Servers(preflight={**JUDGED, "certificates_due": inputs.paths.certificates.issued_by_us})
 
     def run_module(module, **options):
         if options.get("url") == [OLD]:
-            return {"nodes": [{"url": OLD, "port_state": port_state}]}
+            return [{"url": OLD, "port_state": port_state}]
         return servers(module, **options)
 
     return step(inputs.playbook.name, "plan")(inputs, run_module, {})

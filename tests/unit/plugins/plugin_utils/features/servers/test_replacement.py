@@ -13,6 +13,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 ERROR = "no server is initialised, and init.json holds unseal keys already"
 
@@ -27,10 +28,10 @@ ERROR = "no server is initialised, and init.json holds unseal keys already"
     ],
 )
 def test_the_error_says_to_grow_first(playbook, leader_urls, message):
-    def run_module(_module, **options):
-        if not options.get("nodes_only"):
+    def run_module(module, **options):
+        if named(module, options)[0] != "statuses":
             raise RaftError(ERROR, HAS_KEYS)
-        return {"nodes": [Node(url, initialized=True, is_leader=True).as_dict() for url in leader_urls]}
+        return [Node(url, initialized=True, is_leader=True).as_dict() for url in leader_urls]
 
     with pytest.raises(RaftError, match=message):
         step(playbook, "plan")(run_inputs(playbook, groups={"holdfast_retired": ["n3"]}), run_module, {})

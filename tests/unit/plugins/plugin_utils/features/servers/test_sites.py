@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_step,
     step,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 ZONES = {"n1": "east", "n2": "west", "n3": "west"}
 EAST_VOTES = {"leader": "n1", "roles": {"n1": "voter", "n2": "non_voter", "n3": "non_voter"}}
@@ -51,7 +52,7 @@ def inspected(**facts):
 def build(preflight, cluster=None, playbook="build", hosts=None, **variables):
     evidence = clusters.evidence(**(cluster or {}))
     info = {"nodes": [node.as_dict() for node in evidence.nodes], "observed": dataclasses.asdict(evidence.observed)}
-    servers = Servers(raft_preflight={**JUDGED, "asked": list(clusters.URL.values()), **preflight}, raft_info=info)
+    servers = Servers(preflight={**JUDGED, "asked": list(clusters.URL.values()), **preflight}, raft_info=info)
     return step(playbook, "plan")(run_inputs(playbook, hosts=hosts or sites(), **variables), servers, {})
 
 
@@ -168,7 +169,7 @@ def test_nothing_is_changed_while_a_retired_host_leads_too(playbook, name):
 @pytest.mark.parametrize(("leaders", "warned"), [(("n1", "n2"), [True]), (("n2",), [])])
 def test_a_restore_finishes_and_warns_if_it_has_made_a_copy_of_a_retired_cluster(leaders, warned):
     run = run_inputs("restore", groups={"holdfast_retired": ["n1"]})
-    earlier = {"playbook": "restore", "source": {}, "roles_before": {}}
+    earlier = {"playbook": "restore", "source": {}}
     servers = Servers(statuses=leading(*leaders), raft_info=members("n2", "n3"))
     result = run_step(run, "plan_report", earlier, servers)
     assert result["has_token"]
@@ -179,12 +180,12 @@ def test_a_restore_finishes_and_warns_if_the_check_for_a_second_leader_fails():
     servers = Servers(raft_info=members("n2", "n3"))
 
     def run_module(module, **options):
-        if options.get("nodes_only"):
+        if named(module, options)[0] == "statuses":
             raise RaftError("the proxy has closed the connection")
         return servers(module, **options)
 
     run = run_inputs("restore", groups={"holdfast_retired": ["n1"]})
-    result = run_step(run, "plan_report", {"playbook": "restore", "source": {}, "roles_before": {}}, run_module)
+    result = run_step(run, "plan_report", {"playbook": "restore", "source": {}}, run_module)
     assert result["has_token"]
     (warning,) = result["warnings"]
     assert warning.endswith("(the proxy has closed the connection). Run the playbook status afterwards")

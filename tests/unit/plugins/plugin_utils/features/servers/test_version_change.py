@@ -32,7 +32,7 @@ def host(previous=OLD, version=NEW, running=True, server="Vault 2.0.1"):
 def planned(playbook="build", hosts=None, preflight=None, **variables):
     run = run_inputs(playbook, hosts={**dict.fromkeys(ALL, host()), **(hosts or {})}, **variables)
     servers = Servers(
-        raft_preflight={**JUDGED, "restarting": ALL, "versions": ["1.19.0"], **(preflight or {})},
+        preflight={**JUDGED, "restarting": ALL, "versions": ["1.19.0"], **(preflight or {})},
         raft_info={"nodes": [{"cluster_id": "1a2b3c4d-5e6f"}]},
     )
     return step(playbook, "plan")(run, servers, {})

@@ -14,6 +14,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.elsewhere import Elsewhere
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.names import SnapshotName
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch, snapshot_list
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import holders
@@ -31,7 +32,7 @@ def has(*files, is_network=False):
 
 def record(file, begun=None, target="/backups"):
     newest = {"file": file, "begun": SnapshotName.parse(begun or file).time, "target": target}
-    return {"snapshot_history": {"has_record": True, "lineage": [], "newest": newest}}
+    return {"update_record": Record(**newest)}
 
 
 def inputs_of(playbook, listings, **variables):

@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.changes import of_build
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, leaders, show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import restore_record
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage, Step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import old_inputs
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     FOLLOWER,
@@ -87,6 +88,8 @@ def pauses(clock):
 def begin(playbook, before, planned=None, registered=None, **variables):
     """Return the inventory and the last plan of a run that has begun in the state `before`."""
     hosts = {name: {"holdfast_node_api_addr": URL[name], **(registered or {})} for name in NAMES}
+    for name in (planned or {}).get("restarting", ()):
+        hosts[name]["_hf_was_restarted"] = True
     run = run_inputs(playbook, hosts=hosts, holdfast_wait_timeout=2, **variables)
     nodes = leaders.read_nodes(run, Servers(statuses=before), NAMES)
     return run, {**run.described(), **closing.plan_check(run, nodes), **NO_WORK, **(planned or {})}
@@ -176,8 +179,8 @@ def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pau
 
 
 SERVES = "cluster prod is in service, leader: n1"
-SUMMARY = {"made": float("inf"), "said": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
-SHOWN = SUMMARY["said"].splitlines()
+SUMMARY = {"made": float("inf"), "summary": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
+SHOWN = SUMMARY["summary"].splitlines()
 ADOPTS = {"adoption": "adopt", "restarting": NAMES}
 MOVED = {"was_finished": True, "moved": NAMES}
 FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.fetched"}}
@@ -359,7 +362,7 @@ def test_a_run_reports_its_changes_and_then_the_state(playbook, before, options,
 
 def summary_with(steps):
     said = ["cluster prod is healthy", *(["next:"] if steps else []), *printed(steps)]
-    return {**SUMMARY, "said": said, "reported": {"next": [step._asdict() for step in steps]}}
+    return {**SUMMARY, "summary": said, "reported": {"next": [step._asdict() for step in steps]}}
 
 
 @pytest.mark.parametrize("shown", [[], [NextStep(". env")]])
@@ -389,11 +392,6 @@ def test_the_check_of_a_move_says_which_name_confirms_it(was_finished):
     assert lines[-1].endswith("-e holdfast_confirm=legacy") != was_finished
 
 
-def test_the_released_name_of_the_report_of_an_adoption_works():
-    run, planned = begin("adopt", HEALTHY, ADOPTS)
-    assert run_step(run, "report_adoption", planned, Servers(raft_info=HEALTHY))["summary"][0] == "adopted n1, n2, n3"
-
-
 def test_a_run_that_went_on_without_a_host_says_that_it_has_failed():
     run, planned = begin("snapshot_schedule", HEALTHY, holdfast_cluster_name="prod")
     run = dataclasses.replace(run, play_hosts=["n1", "n2"])
@@ -417,7 +415,7 @@ def test_a_run_that_leaves_the_cluster_sealed_says_so():
 @pytest.mark.parametrize(("before", "is_compared"), [(N3_DEAD, True), (HEALTHY, False), (DEAD, False)])
 def test_the_policies_and_keys_of_a_server_that_was_down_are_compared(before, is_compared):
     (arguments,) = check("rolling_restart", before, HEALTHY, holdfast_service="openbao", **RESTARTS)
-    assert arguments["read_metrics"] == is_compared
+    assert arguments.get("read_metrics", True) == is_compared
 
 
 def test_an_election_may_end_during_the_wait():
@@ -463,7 +461,9 @@ def test_a_migration_that_is_rolled_back_checks_the_old_cluster():
 
 def test_later_plans_keep_the_state_before_the_run_and_the_next_import_does_not():
     run, planned = begin("unseal", ALL_SEALED)
-    assert run_step(run, "verify", planned, Servers(statuses=HEALTHY))["before"]["leaders"] == []
+    steps = {**run.playbook.steps, "revise": Step(lambda *_arguments: {}, Stage.REVISE)}
+    run = dataclasses.replace(run, playbook=dataclasses.replace(run.playbook, steps=steps))
+    assert run_step(run, "revise", planned, Servers(statuses=HEALTHY))["before"]["leaders"] == []
     assert run_step(run, "read", planned, Servers(statuses=HEALTHY))["before"]["leaders"] == ["n1"]
 
 
@@ -510,13 +510,12 @@ def test_build_counts_the_first_server_among_the_unsealed(registered, check_mode
         ({"n1": True, "n2": False, "n3": True}, "restarted n1, n3"),  # meta: end_host
         ({"n1": True, "n2": False}, "restarted n1"),  # meta: end_play
         ({"n1": False}, "nothing changed"),
-        ({}, "restarted n1, n2, n3"),  # a copy of an earlier playbook
     ],
 )
 def test_only_the_servers_that_were_restarted_are_listed(outcomes, line):
     run, planned = begin("rolling_restart", HEALTHY, **RESTARTS)
-    for host, was_restarted in outcomes.items():
-        run.hostvars[host]["_hf_was_restarted"] = was_restarted
+    for host in NAMES:
+        run.hostvars[host]["_hf_was_restarted"] = outcomes.get(host)
     assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"][0] == line
 
 

@@ -6,7 +6,7 @@ The real modules run on a fake cluster.
 
 from __future__ import annotations
 
-import importlib
+import functools
 import json
 import shutil
 from unittest import mock
@@ -19,9 +19,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import with_api_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import closing, evidence, show
 from ansible_collections.holdfast.raft.tests.unit.plugins import clusters
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOSTS, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named, run_target
 
 
 @pytest.fixture
@@ -47,12 +47,9 @@ def controller(lab, home, playbook, registered=None, **variables):
     run = run_inputs(playbook, hosts=hosts, holdfast_home=str(home), **variables)
 
     def module(name, tolerate=False, **options):
-        main = importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.{name}").main
-        options.update({"probe": False} if name == "raft_info" else {})  # A fake server has no cluster port.
-        return run_module(
-            main,
-            {key: value for key, value in with_api_defaults(name, options, run.api()).items() if value is not None},
-        )
+        if named(name, options)[0] == "raft_info":
+            name = functools.partial(name, probe=False)  # A fake server has no cluster port.
+        return run_target(name, with_api_defaults(name, options, run.api()))
 
     return run, module
 
@@ -81,7 +78,7 @@ def test_a_note_is_printed_above_its_command(lab, cluster, tmp_path, monkeypatch
     remedy = Finding("sealed", "problem", "n3", "n3 is sealed", "Unseal it", [unseal])
     monkeypatch.setattr(show, "diagnose", lambda _evidence: [remedy])
     result = shown(lab, tmp_path, _hf_shown=after_rebuild)
-    heading, note, command = result["said"][-3:]
+    heading, note, command = result["summary"][-3:]
     assert (heading, note, "#" in command) == ("next:", "# only if it may:", False)
     assert result["fault"].endswith(f"Next (only if it may): {command}")
     assert result["findings"][0]["commands"] == [f"{command}   # only if it may"]
@@ -89,16 +86,16 @@ def test_a_note_is_printed_above_its_command(lab, cluster, tmp_path, monkeypatch
 
 
 def test_the_diagnosis_after_a_rebuild_does_not_repeat_the_table(lab, cluster, tmp_path):
-    (line,) = shown(lab, tmp_path, _hf_shown=True)["said"]
+    (line,) = shown(lab, tmp_path, _hf_shown=True)["summary"]
     assert "finds nothing else" in line
     lab.nodes["n3"].sealed = True
-    lines = shown(lab, tmp_path, _hf_shown=True)["said"]
+    lines = shown(lab, tmp_path, _hf_shown=True)["summary"]
     assert (lines[0].startswith("problem: n3"), "next:" in lines) == (True, True)
 
 
 def test_the_diagnosis_after_a_rebuild_says_what_it_has_not_checked(lab, cluster, tmp_path):
     store_keys(tmp_path, cluster.shares[:1], cluster.token)
-    lines = shown(lab, tmp_path, _hf_shown=True)["said"]
+    lines = shown(lab, tmp_path, _hf_shown=True)["summary"]
     assert any(line.startswith("not checked: ") for line in lines), lines
 
 
@@ -130,7 +127,7 @@ def test_keys_and_a_snapshot_that_were_not_tried_are_listed(lab, cluster, tmp_pa
         key_file.write_text(content)
     (tmp_path / "token").write_text(cluster.token)
     cluster.denied.add("sys/storage/raft/snapshot")
-    lines = shown(lab, tmp_path, holdfast_token_file=str(tmp_path / "token"), **variables)["said"]
+    lines = shown(lab, tmp_path, holdfast_token_file=str(tmp_path / "token"), **variables)["summary"]
     unchecked = "\n".join(line for line in lines if line.startswith("not checked: "))
     assert reason in unchecked
     assert "saving a snapshot: the token may not read" in unchecked
@@ -170,10 +167,10 @@ def test_files_that_a_server_has_verified_count_as_checked():
 
 def test_only_a_run_that_writes_the_shell_file_names_it(lab, cluster, tmp_path):
     first = shown(lab, tmp_path, "build")
-    assert first["said"][-1].startswith(f". {tmp_path}/env")
+    assert first["summary"][-1].startswith(f". {tmp_path}/env")
     (tmp_path / "env").write_text(first["shell"])
     for playbook in ("build", "shrink", "rolling_restart", "restore"):
-        assert "next:" not in shown(lab, tmp_path, playbook)["said"]
+        assert "next:" not in shown(lab, tmp_path, playbook)["summary"]
 
 
 def test_a_changed_shell_file_keeps_the_token_that_the_run_has_from_it(lab, cluster, tmp_path, monkeypatch):

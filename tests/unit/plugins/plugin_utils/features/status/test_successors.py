@@ -160,7 +160,7 @@ def test_devices_that_the_token_may_not_list_cause_no_refusal():
     warnings = run.check()
     assert "n3 at" in warnings
     assert "not checked" not in warnings
-    report = Run("rolling_restart", {"is_audit_denied": True}, tried()).show()["said"]
+    report = Run("rolling_restart", {"is_audit_denied": True}, tried()).show()["summary"]
     assert "not checked: the audit devices that no inventory" in "\n".join(report)
 
 
@@ -233,7 +233,7 @@ def test_the_hosts_are_tried_if_one_may_have_a_plugin_directory(playbook, n3, va
 def test_an_unused_plugin_directory_is_tried_without_a_warning():
     run = Run("rolling_restart", {"audit_devices": {}}, tried(has_plugin_directory=True)).prepare()
     assert not run.check()
-    report = run.show(run.show()["successor_hosts"])["said"]
+    report = run.show(run.show()["successor_hosts"])["summary"]
     assert report[0].endswith("failure tolerance: 1")
     assert not [line for line in report if line.startswith(("WARNING", "not checked"))]
 
@@ -287,7 +287,7 @@ def test_a_data_key_that_the_token_cannot_read_is_not_checked():
     observed = {"audit_devices": {}, "not_checked": checks}
     run = Run("rolling_restart", observed, {}).prepare()
     assert not run.warnings
-    assert f"not checked: the data key of {URL['n3']}: denied" in run.show()["said"]
+    assert f"not checked: the data key of {URL['n3']}: denied" in run.show()["summary"]
 
 
 def probe_namespaces(denied_path):
@@ -326,7 +326,7 @@ def test_namespaces_that_the_token_cannot_see_cause_no_warning(denied_path, subj
     assert str(check).startswith(f"{subject}: the token may not read")
     run = Run("rolling_restart", {"audit_devices": {}, "has_all_seals": False, "not_checked": [check]}, {}).prepare()
     assert not run.warnings
-    report = "\n".join(run.show()["said"])
+    report = "\n".join(run.show()["summary"])
     assert (f"not checked: {check}" in report) == is_reported
     assert report.count("playbook policies") == names_policies
     assert len(not_checked_lines([check])) == 1 + names_policies
@@ -338,7 +338,7 @@ def test_namespaces_that_the_token_cannot_see_cause_no_warning(denied_path, subj
 def test_a_released_policy_gets_one_line_that_names_policies(checks):
     observed = {"audit_devices": {}, "has_all_seals": not checks, "not_checked": checks}
     run = Run("rolling_restart", observed, {"_hf_data_key": {"restarts": True, "is_denied": True}})
-    report = "\n".join(run.show()["said"])
+    report = "\n".join(run.show()["summary"])
     assert "not checked: the data key of n3: the token may not read sys/key-status" in report
     assert report.count("playbook policies") == 1
 
@@ -352,7 +352,7 @@ def test_the_closing_report_does_not_count_a_host_that_cannot_lead(observed, n3)
     run = Run("rolling_restart", observed, n3, restarting=["n3"])
     hosts = run.show()["successor_hosts"]
     assert hosts == ["n1", "n2", "n3"]
-    lines = run.show(hosts)["said"]
+    lines = run.show(hosts)["summary"]
     assert lines[0] == "cluster holdfast, failure tolerance: 0"
     assert any(line.startswith("problem: n3 at") for line in lines)
 
@@ -362,7 +362,7 @@ def test_the_closing_report_adds_the_hosts_trials_without_reading_the_cluster_ag
     first = run.show()
     run.inputs.hostvars["n1"]["_hf_summary"] = first
     with mock.patch.object(show, "read_cluster", return_value=run.info) as read_cluster:
-        lines = run.show(first["successor_hosts"])["said"]
+        lines = run.show(first["successor_hosts"])["summary"]
         assert not read_cluster.called
         assert any(line.startswith("problem: n3 at") for line in lines)
         run.show()  # A later report of the same run follows other changes.

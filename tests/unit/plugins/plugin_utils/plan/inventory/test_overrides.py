@@ -11,7 +11,7 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import preflight_options
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import request_of
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.overrides import FORCE_WARNING
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage, Step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
@@ -99,7 +99,7 @@ def test_a_module_reports_only_a_check_that_would_have_failed(override_notices, 
     ],
 )
 def test_older_certificates_are_allowed_only_for_a_ca_of_your_own(variables, allowed):
-    assert preflight_options(run_inputs("build", **variables))["older_certificates"] is allowed
+    assert request_of(run_inputs("build", **variables), []).older_certificates is allowed
 
 
 def test_each_check_has_a_playbook():

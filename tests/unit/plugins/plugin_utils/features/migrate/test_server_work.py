@@ -5,9 +5,10 @@ from __future__ import annotations
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.modules import migration_target
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import server_work
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import failing
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 
 EMPTY = {
     "sys/mounts": {"sys/": {"type": "system"}, "holdfast/": {"type": "kv"}},
@@ -20,7 +21,7 @@ def contents_of(lab, path, response):
     cluster = lab.cluster("n1")
     responses = {name: (200, {"data": data}) for name, data in EMPTY.items()}
     lab.nodes["n1"].responses = {**responses, path: response}
-    return run_module(migration_target.main, lab.params(cluster))["contents"]
+    return run_module(StepFunction(server_work.read_new_cluster), lab.params(cluster)).contents
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,73 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Helpers for the functions that steps call, whose options the tests give like those of a module."""
+
+from __future__ import annotations
+
+import dataclasses
+import functools
+import importlib
+import inspect
+
+from ansible.module_utils import basic
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base import symptoms
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.request import Request
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.connection import Connection
+from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
+
+NAMES = {"read_cluster": "raft_info", "read_statuses": "statuses"}
+HOST = {
+    **dict.fromkeys(("non_voter", "present", "running", "state", "restart", "new_defaults"), False),
+    **dict.fromkeys(("ca", "certificate", "tls_cert", "tls_key"), ""),
+    "seal": {},
+    "audit_blocks": {},
+}
+
+
+def named(target, options):
+    """Return the name of the module or function that a step runs, and all of its options in one dictionary."""
+    if isinstance(target, str):
+        return target, options
+    call = functools.partial(target)
+    parameters = inspect.signature(call.func).parameters
+    arguments = {name: value for name, value in call.keywords.items() if value != parameters[name].default}
+    if request := arguments.pop("request", None):
+        arguments.update(vars(request))
+    return NAMES.get(call.func.__name__, call.func.__name__), {**arguments, **options}
+
+
+class StepFunction:
+    """A function that `run_module` accepts in place of a module's `main`."""
+
+    def __init__(self, function):
+        self.function = function
+        self.main = self
+        self.__module__ = function.__name__
+
+    def run(self, params, check):
+        options = dict(params)
+        names = list(inspect.signature(self.function).parameters)[1:]
+        arguments = {name: options.pop(name) for name in names if name in options}
+        if "request" in names:
+            given = {
+                field.name: options.pop(field.name) for field in dataclasses.fields(Request) if field.name in options
+            }
+            arguments["request"] = Request(**{**given, "hosts": [{**HOST, **host} for host in given["hosts"]]})
+        connection = Connection.of(options, check, functools.partial(basic.AnsibleModule.warn, None))
+        try:
+            return connection.call(functools.partial(self.function, **arguments))
+        except RaftError as exc:
+            raise ModuleFailed({"msg": str(exc), **symptoms.as_result(exc.symptoms)}) from None
+        finally:
+            for lab in Lab.running:
+                assert lab.secrets <= connection.no_log_values, "the function has sent a secret that it does not mask"
+
+
+def run_target(target, options, check=False):
+    """Run the module or call the function that a step names, against the fake servers."""
+    if isinstance(target, str):
+        main = importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.{target}").main
+        return run_module(main, {name: value for name, value in options.items() if value is not None}, check)
+    return Connection.of(options, check, functools.partial(basic.AnsibleModule.warn, None)).call(target)
