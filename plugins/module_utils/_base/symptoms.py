@@ -29,7 +29,7 @@ Kind = t.Literal[
     "server_fault",
     "stays_sealed",
     "has_keys",
-    "restored",
+    "explained",
     "advised",
     "override",
     "next_playbook",
@@ -48,7 +48,7 @@ TIMED_OUT = Symptom("timed_out")
 SERVER_FAULT = Symptom("server_fault")  # Only a server's log has the cause.
 STAYS_SEALED = Symptom("stays_sealed")  # A server that was given its keys, or needs none, is still sealed.
 HAS_KEYS = Symptom("has_keys")  # No server is initialised, but the controller has the keys of a cluster.
-RESTORED = Symptom("restored")  # The message says that the data is restored.
+EXPLAINED = Symptom("explained")  # The message says how far the playbook has got.
 ADVISED = Symptom("advised")  # The message has all its advice.
 
 _connections: dict[Symptom, None] = {}

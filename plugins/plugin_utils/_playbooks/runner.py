@@ -114,9 +114,9 @@ def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan:
         return dict(step.function(inputs, run_module, plan))
     except RaftError as exc:
         explain = inputs.playbook.explain_error
-        if not explain or step.stage in (Stage.READ, Stage.PLAN) or symptoms.RESTORED in exc.symptoms:
+        if not explain or step.stage in (Stage.READ, Stage.PLAN) or symptoms.EXPLAINED in exc.symptoms:
             raise
-        raise RaftError(explain(inputs, plan, str(exc)), symptoms.RESTORED) from exc
+        raise RaftError(explain(inputs, plan, str(exc)), symptoms.EXPLAINED) from exc
 
 
 def advised(error: RaftError, inputs: RunInputs) -> RaftError:

@@ -69,7 +69,7 @@ class Database:
             try:
                 connection = environment_of(url)
             except RaftError as exc:
-                raise RaftError(f"connection_url: {exc}") from None
+                raise RaftError(f"connection_url: {exc}") from exc
             inherited = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
         else:
             connection = {name: value for name, value in os.environ.items() if name.startswith("PG")}

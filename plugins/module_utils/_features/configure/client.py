@@ -63,7 +63,7 @@ class ConfigClient(Client):
         except ApiError as exc:
             message = self._hidden(name, str(exc))
             errors = [self._hidden(name, text) for text in exc.errors]
-            raise type(exc)(message, exc.status, exc.url, errors) from None
+            raise type(exc)(message, exc.status, exc.url, errors) from exc
         if method != "GET":
             for warning in response.body.get("warnings") or ():
                 self.warnings.append(f"{name}: {self._hidden(name, str(warning))}")

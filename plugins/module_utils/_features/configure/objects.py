@@ -54,7 +54,7 @@ def request(waiter: Waiter, send: t.Callable[[], Response]) -> Response:
         if kv.is_upgrading(exc):
             raise TimedOut(
                 f"timed out after {waiter.timeout:g} s waiting for a KV mount to finish its upgrade"
-            ) from None
+            ) from exc
         raise
 
 

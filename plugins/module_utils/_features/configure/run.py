@@ -190,7 +190,7 @@ class Run:
                 f"{exc}. The server may still be deleting the data in {entry.path}. Run this again later, and raise "
                 "wait_timeout (in the playbooks: holdfast_wait_timeout) for large mounts",
                 **exc.details,
-            ) from None
+            ) from exc
 
     @property
     def _mounts(self) -> list[Entry]:

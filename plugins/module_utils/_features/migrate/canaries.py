@@ -224,7 +224,7 @@ class Canaries:
             if kv.is_upgrading(exc):
                 raise RaftError(
                     f"the KV engine {self.name}/ did not become ready: check the server's log, and try again"
-                ) from None
+                ) from exc
             raise
 
     def _has_secret_id(self) -> bool:

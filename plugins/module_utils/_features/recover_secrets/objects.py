@@ -87,7 +87,7 @@ def checked_write(live: LiveCluster, path: str, body: str | Fields, is_stored: t
         if not exc.says(server_texts.CAS_ERROR, server_texts.METADATA_CAS_ERROR):
             raise
         if not is_stored():
-            raise Conflict from None
+            raise Conflict from exc
 
 
 class UnusableSecret(Recoverable):

@@ -66,7 +66,7 @@ def check_certificates(request: Request, ca_cert: str) -> bool:
     except MissingLibrary:
         raise
     except RaftError as exc:
-        raise Refused(f"{exc}; {UNCHANGED}") from None
+        raise Refused(f"{exc}; {UNCHANGED}") from exc
     if not request.certificate_dir:
         return bool(due)
 

@@ -95,9 +95,7 @@ def check_init(module: Caller, request: Request) -> None:
         if params["shares_command"]:
             stored_shares = shares_in(CommandKeyStore(params["shares_command"]).read())
     except RaftError as exc:
-        raise Refused(
-            f"no server is initialised, and a new cluster cannot be initialised: {exc}; {UNCHANGED}"
-        ) from None
+        raise Refused(f"no server is initialised, and a new cluster cannot be initialised: {exc}; {UNCHANGED}") from exc
     if stored_shares and not request.ha_storage:
         raise Refused(
             f"no server is initialised, and {params['shares_command'][0]} holds unseal keys already, which are never "

@@ -97,7 +97,7 @@ def check_restarts(work: Work, hosts: t.Sequence[Host], observed: ClusterObserva
                 remedy = "Bring the other servers back first, and run again"
             raise Refused(
                 f"{host.host} has a pending change that needs a restart: {exc}; {UNCHANGED}. {remedy}"
-            ) from None
+            ) from exc
 
 
 def leader_last(hosts: t.Sequence[Host], observed: ClusterObservation) -> list[Host]:

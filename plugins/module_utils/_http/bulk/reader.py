@@ -215,7 +215,7 @@ class BulkReader(abc.ABC):
         try:
             content = self.send("GET" if body is None else "PUT", kv.quoted(path) + query, body)
         except ApiError as exc:
-            raise self._unreadable(path, exc) from None
+            raise self._unreadable(path, exc) from exc
         if not content:
             return {}
         try:

@@ -86,7 +86,7 @@ def check_jobs(inputs: RunInputs, plan: Plan) -> None:
     if errors and not inputs.check_mode:
         errors.append(f"{RESTORED}. Remove the cause, and run:\n{_schedule_command(inputs)}")
     if errors:
-        raise RaftError(". ".join(errors), symptoms.RESTORED)
+        raise RaftError(". ".join(errors), symptoms.EXPLAINED)
 
 
 def _job_results(inputs: RunInputs, plan: Plan) -> dict[str, Variables]:

@@ -49,7 +49,7 @@ def check_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Module
     try:
         return closing.check_result(inputs, run_module, plan, [*notes, *(f"WARNING: {text}" for text in warnings)])
     except RaftError as exc:
-        raise RaftError("\n".join([str(exc), *warnings])) from None
+        raise RaftError("\n".join([str(exc), *warnings])) from exc
 
 
 def _read_returned(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Returned:

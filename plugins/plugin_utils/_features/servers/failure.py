@@ -73,8 +73,8 @@ def fail(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleRes
         or _describe_new_addresses(inputs)
         or _describe_unfinished_joins(inputs, run_module, plan)
     )
-    restored = [symptom for symptom in rescued_symptoms(inputs) if symptom == symptoms.RESTORED]
-    raise RaftError(". ".join([message, *notes]), symptoms.ADVISED, *restored)
+    explained = [symptom for symptom in rescued_symptoms(inputs) if symptom == symptoms.EXPLAINED]
+    raise RaftError(". ".join([message, *notes]), symptoms.ADVISED, *explained)
 
 
 def _describe_new_addresses(inputs: RunInputs) -> list[str]:

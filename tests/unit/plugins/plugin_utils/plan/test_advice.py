@@ -65,8 +65,8 @@ def test_an_error_has_the_symptoms_of_the_one_that_it_replaces():
     with pytest.raises(Refused) as raised, overrides.checking(overrides.TAKEOVER, is_overridden=False):
         try:
             raise TimedOut("waited")
-        except TimedOut:
-            raise Refused("refused") from None
+        except TimedOut as exc:
+            raise Refused("refused") from exc
     assert raised.value.symptoms == [overrides.TAKEOVER.symptom, TIMED_OUT]
 
 
@@ -98,3 +98,11 @@ def test_a_failed_connection_is_no_symptom_of_an_unrelated_error(monkeypatch, ou
 
 def test_a_cluster_that_does_not_serve_after_a_run_has_timed_out():
     assert TIMED_OUT in timeout_error("east", ["n1 is sealed"], []).symptoms
+
+
+def test_an_unrelated_error_in_a_handler_has_only_its_own_symptoms():
+    unrelated = RaftError("the lock cannot be released")
+    unrelated.__context__ = RaftError("too slow", TIMED_OUT)
+    assert unrelated.symptoms == []
+    unrelated.__cause__ = unrelated.__context__
+    assert unrelated.symptoms == [TIMED_OUT]
