@@ -162,6 +162,7 @@ unsealed:
 
 import contextlib
 import os
+import time
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -214,12 +215,17 @@ def saved(module: AnsibleModule, database: Database) -> dict[str, object]:
         return {"changed": True, "diff": {"before": as_dict(old), "after": {"sha256": "that of the database"}}}
     renew_token(module, module.params["url"])
     with temporary_file_for(path) as partial:
+        began_at = time.time()
         new = database.save(partial.name, after)
         with overwriting.locking_directory_of(path):
             old = existing_dump(database, path, before)  # Another task may have saved it meanwhile.
+            if old and before.origin == after.origin and began_at < os.path.getmtime(path) <= time.time():
+                new = old  # That task began later, so its dump is newer.
             changed = old is None or old.sha256 != new.sha256
             if changed:
                 overwriting.protect(path, before if old else None, after, module.params["force"])
+                with contextlib.suppress(OSError):  # Some file systems refuse this.
+                    os.utime(partial.name, (began_at, began_at))  # A dump has the state of its beginning.
                 publish(partial.name, path)
             else:
                 keep(path)

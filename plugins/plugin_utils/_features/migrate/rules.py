@@ -11,6 +11,7 @@ import typing as t
 
 from ....module_utils._base import ephemeral
 from ....module_utils._base.results import ClusterInfo
+from ....module_utils._base.text import assignment
 from ....module_utils._features.servers import data_format
 from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
@@ -85,7 +86,7 @@ def _confirmation_error(old: RunInputs, new: RunInputs) -> str:
         return ""
     return _refusal(
         f"This stops one of the clusters {old.name} and {new.name}. Run it with --check first. To confirm, give the "
-        f"old cluster's name: holdfast_confirm={old.name}"
+        f"old cluster's name: {assignment('confirm', old.name)}"
     )
 
 

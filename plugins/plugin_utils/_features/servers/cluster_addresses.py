@@ -106,7 +106,7 @@ def _advice(inputs: RunInputs, run_module: RunModule, moved: list[str], joining:
     advice = "If the old address still works, keep it in that host's holdfast_node_cluster_addr"
     if any(_api_address_changes(inputs, host) for host in moved):
         advice += ". If only SSH needs the new one, also keep the old API address in holdfast_node_api_addr"
-    voters = [host for host, member in inputs.members.items() if not member.non_voter and host not in joining]
+    voters = [host for host in _voters(inputs, run_module) if host not in joining]
     staying_voters = [host for host in voters if host not in moved]
     if len(staying_voters) > len(voters) / 2:
         leading = [host for host, node in leaders.read_nodes(inputs, run_module, moved).items() if node.is_leader]
@@ -128,6 +128,13 @@ def _advice(inputs: RunInputs, run_module: RunModule, moved: list[str], joining:
             f"as {MANUAL} describes"
         )
     return f"{advice}. Otherwise stop the cluster and recover it at the new addresses, with: {commands}"
+
+
+def _voters(inputs: RunInputs, run_module: RunModule) -> list[str]:
+    """Return the inventory's voters, except those that the leader lists without a vote, as after a failed join."""
+    info = raft_info(run_module, probe=False, tolerate=True)
+    without_vote = {member["node_id"] for member in info.get("members", ()) if not member["voter"]}
+    return [host for host, member in inputs.members.items() if not (member.non_voter or member.node_id in without_vote)]
 
 
 def _verification(inputs: RunInputs) -> dict[str, str]:

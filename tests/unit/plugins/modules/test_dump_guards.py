@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import os
+import time
 
 import pytest
 
@@ -171,3 +172,25 @@ def test_a_periodic_token_is_renewed_before_a_dump(database, state):
     for check_mode, ttl in ((True, 100), (False, 10**10)):
         run_module(raft_dump.main, options, check_mode)
         assert database.cluster.about_token["ttl"] == ttl
+
+
+@pytest.mark.parametrize("other_began_later", [True, False])
+def test_of_two_overlapping_saves_the_one_that_began_later_is_kept(database, monkeypatch, other_began_later):
+    options = database.lab.params(database.cluster, connection_url="postgres://127.0.0.1/a", path=str(database.dump))
+    save = raft_dump.Database.save
+    others = sql_of({**database.entries(), "logical/other": b"x"})
+
+    def overlapped(self, path, contents):
+        dump = save(self, path, contents)
+        database.dump.write_text(others)
+        began_at = time.time() - (0 if other_began_later else 60)
+        os.utime(database.dump, (began_at, began_at))
+        dumped_at.append(time.time())
+        os.utime(path, (dumped_at[0], dumped_at[0]))
+        return dump
+
+    dumped_at = []
+    monkeypatch.setattr(raft_dump.Database, "save", overlapped)
+    assert run_module(raft_dump.main, options)["changed"] != other_began_later
+    assert (database.dump.read_text() == others) == other_began_later
+    assert database.dump.stat().st_mtime < dumped_at[0]

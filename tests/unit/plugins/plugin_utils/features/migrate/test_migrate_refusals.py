@@ -39,6 +39,7 @@ def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t
         ({}, {"holdfast_confirm": "", "check_mode": True}, ""),
         ({}, {"holdfast_confirm": ""}, "holdfast_confirm=legacy"),
         ({}, {"holdfast_confirm": "holdfast", "check_mode": True}, "holdfast_confirm=legacy"),
+        ({"holdfast_cluster_name": "old one"}, {}, """'{"holdfast_confirm": "old one"}'"""),
         ({}, {"holdfast_migrate_from": "holdfast"}, "share hosts"),
         ({}, {"ansible_limit": "n1"}, "without --limit"),
         ({}, {"holdfast_remove": "n9"}, "and holdfast_remove"),

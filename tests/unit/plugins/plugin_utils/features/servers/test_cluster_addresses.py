@@ -30,7 +30,7 @@ def plan(hosts, playbook="build", statuses=(), info=None, **variables):
     warnings = []
     inputs = dataclasses.replace(inputs, warn=warnings.append)
     try:
-        servers = Servers(preflight=JUDGED, statuses={"nodes": statuses}, raft_info=info)
+        servers = Servers(preflight=JUDGED, statuses={"nodes": statuses}, raft_info=info or {})
         step(playbook, "plan")(inputs, servers, {})
     except RaftError as exc:
         assert "Nothing was changed" in str(exc)
@@ -120,7 +120,7 @@ def test_no_server_joins_an_only_server_that_has_moved(playbook, variables):
 
 @pytest.mark.parametrize(("stored", "is_refused"), [("old:8201", True), ("n1:8201", False)])
 def test_a_moved_member_outside_the_limit_is_found_too(stored, is_refused):
-    info = {"members": [{"node_id": "n1", "address": stored}]}
+    info = {"members": [{"node_id": "n1", "address": stored, "voter": True}]}
     commands, _warnings = plan([{"ansible_host": "n1"}, EMPTY], "grow", info=info, limit=["n2"])
     assert bool(commands) == is_refused
 
@@ -128,3 +128,10 @@ def test_a_moved_member_outside_the_limit_is_found_too(stored, is_refused):
 def test_only_existing_servers_are_sealed_before_the_recovery():
     commands, _warnings = plan([MOVED_EARLIER, EMPTY], statuses=[{"url": "https://n1:8200", "is_leader": True}])
     assert commands == ["seal --limit n1", *RECOVERY]
+
+
+@pytest.mark.parametrize("has_vote", [False, True])
+def test_a_server_that_never_got_its_vote_is_removed_without_a_recovery(has_vote):
+    info = {"members": [{"node_id": "n1", "voter": True}, {"node_id": "n2", "voter": has_vote}]}
+    removal = ["shrink -e holdfast_remove=n2 -e holdfast_confirm=holdfast", "build"]
+    assert plan([None, OLD], "grow", info=info)[0] == (RECOVERY if has_vote else removal)

@@ -1,0 +1,6 @@
+---
+bugfixes:
+  - raft_dump - a slow save no longer replaces a newer dump that another task has saved meanwhile. The file's
+    modification time is that of the dump's beginning.
+  - build, grow - after a failed join, a corrected cluster address gets the advice to remove that server, not to recover
+    the quorum.
