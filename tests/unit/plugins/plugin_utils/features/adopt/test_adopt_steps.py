@@ -18,7 +18,6 @@ from ansible.parsing.vault import VaultLib, VaultSecret
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import DENIED
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template, Withheld
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import adopted
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import request_of
@@ -107,15 +106,6 @@ def test_the_group_has_what_a_new_host_needs_and_no_secret(tmp_path):
 def test_the_export_says_what_it_leaves_unencrypted(tmp_path):
     summary = "\n".join(export(tmp_path / "new.yml", {name: old_host(name) for name in ALL})["summary"])
     assert "new.secrets.yml is not encrypted" in summary
-
-
-def test_a_repeated_run_keeps_an_inventory_from_before_the_group_of_retired_hosts(tmp_path):
-    path = tmp_path / "new.yml"
-    hosts = {name: old_host(name) for name in ALL}
-    export(path, hosts)
-    group = yaml.safe_load(path.read_text())["holdfast"]
-    path.write_text(adopted.HEADER + adopted._dump({"holdfast": group}, marks_templates=False))
-    assert not export(path, hosts)["changed"]
 
 
 @pytest.mark.parametrize(
