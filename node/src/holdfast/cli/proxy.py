@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Selection of an HTTP proxy from the environment, as bao and vault do it."""
+"""Selection of an HTTP proxy from the environment variables that bao and vault read."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from urllib.parse import urlsplit
 
 _PORTS = {"http": 80, "https": 443}
+_LOOPBACK = ("localhost", "127.0.0.0/8", "::1")
 
 
 def proxy_for(url: str, environ: Mapping[str, str]) -> str:
@@ -22,11 +23,12 @@ def proxy_for(url: str, environ: Mapping[str, str]) -> str:
     parts = urlsplit(url)
     host, name = (parts.hostname or "").rstrip("."), f"{parts.scheme}_proxy"
     found = _first(environ, name.upper(), name)
-    if not found or _is_here(host):
+    if not found:
         return ""
-    exceptions = (environ.get("NO_PROXY") or environ.get("no_proxy") or "").lower().replace(",", " ").split()
-    port = parts.port or _PORTS[parts.scheme]
-    return "" if any(_covers(word, host, port) for word in exceptions) else found
+    exceptions = (environ.get("NO_PROXY") or environ.get("no_proxy") or "").replace(",", " ").split()
+    address = f"[{host}]" if ":" in host else host
+    address += f":{parts.port or _PORTS[parts.scheme]}"
+    return "" if any(_covers(entry, host, address) for entry in (*_LOOPBACK, *exceptions)) else found
 
 
 def _first(environ: Mapping[str, str], *names: str) -> str:
@@ -34,35 +36,12 @@ def _first(environ: Mapping[str, str], *names: str) -> str:
     return found if not found or "://" in found else f"http://{found}"
 
 
-def _address(host: str) -> ipaddress.IPv4Address | ipaddress.IPv6Address | None:
+def _covers(entry: str, host: str, address: str) -> bool:
+    """Return whether an entry of NO_PROXY matches the server. The library knows no networks, and no *.domain."""
+    from urllib import request  # Most commands have no proxy, and start faster without it.
+
     try:
-        return ipaddress.ip_address(host)
+        return ipaddress.ip_address(host) in ipaddress.ip_network(entry, strict=False)
     except ValueError:
-        return None
-
-
-def _is_here(host: str) -> bool:
-    address = _address(host)
-    return host == "localhost" or (address is not None and address.is_loopback)
-
-
-def _covers(word: str, host: str, port: int) -> bool:
-    """Return whether a NO_PROXY entry matches the server.
-
-    An entry is *, an address, a network, a domain with its subdomains, or .domain for the subdomains only.
-    """
-    address = _address(host)
-    if address is not None and "/" in word:
-        try:
-            return address in ipaddress.ip_network(word, strict=False)
-        except ValueError:
-            return False
-    name, colon, number = word.rpartition(":")
-    if colon and number.isdigit() and (name.count(":") == 0 or name.endswith("]")):
-        if int(number) != port:
-            return False
-        word = name
-    word = word.strip("[]")
-    if word == "*" or word == host or (address is not None and _address(word) == address):
-        return True
-    return address is None and host.endswith("." + word.removeprefix("*").removeprefix("."))
+        proxies = {"no": entry.removeprefix("*.")}
+        return bool(request.proxy_bypass_environment(address, proxies))  # type: ignore[attr-defined]
