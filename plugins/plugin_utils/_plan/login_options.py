@@ -2,10 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The options of this run that another command needs to log in and to decrypt.
-
-They come from the command line as it was typed. Ansible's parsed values include the defaults from ansible.cfg.
-"""
+"""The options of this run that another command needs to log in and to decrypt."""
 
 from __future__ import annotations
 
@@ -13,7 +10,6 @@ import argparse
 import enum
 import re
 import shlex
-import sys
 import typing as t
 
 from ansible import context
@@ -29,85 +25,72 @@ class Need(enum.Flag):
 
 
 class Option(t.NamedTuple):
-    """An option of ansible and ansible-playbook. The first of its `names` is printed."""
+    """An option of ansible and ansible-playbook. `key` is its name in Ansible's parsed values."""
 
     need: Need
-    names: str
-    has_value: bool = True
+    name: str
+    key: str
     prompt: str = ""  # the option that asks for the password, if its file cannot be read again
 
 
 OPTIONS = (
-    Option(Need.CONNECTION, "-u --user"),
-    Option(Need.CONNECTION, "-c --connection"),
-    Option(Need.CONNECTION, "-T --timeout"),
-    Option(Need.CONNECTION, "--private-key --key-file"),
-    Option(Need.CONNECTION, "--ssh-common-args"),
-    Option(Need.CONNECTION, "--ssh-extra-args"),
-    Option(Need.CONNECTION, "--sftp-extra-args"),
-    Option(Need.CONNECTION, "--scp-extra-args"),
-    Option(Need.CONNECTION, "-k --ask-pass", has_value=False),
-    Option(Need.CONNECTION, "--connection-password-file --conn-pass-file", prompt="-k"),
-    Option(Need.BECOME, "-b --become", has_value=False),
-    Option(Need.BECOME, "--become-method"),
-    Option(Need.BECOME, "--become-user"),
-    Option(Need.BECOME, "-K --ask-become-pass", has_value=False),
-    Option(Need.BECOME, "--become-password-file --become-pass-file", prompt="-K"),
-    Option(Need.VAULT, "-J --ask-vault-password --ask-vault-pass", has_value=False),
+    Option(Need.CONNECTION, "-u", "remote_user"),
+    Option(Need.CONNECTION, "-c", "connection"),
+    Option(Need.CONNECTION, "-T", "timeout"),
+    Option(Need.CONNECTION, "--private-key", "private_key_file"),
+    Option(Need.CONNECTION, "--ssh-common-args", "ssh_common_args"),
+    Option(Need.CONNECTION, "--ssh-extra-args", "ssh_extra_args"),
+    Option(Need.CONNECTION, "--sftp-extra-args", "sftp_extra_args"),
+    Option(Need.CONNECTION, "--scp-extra-args", "scp_extra_args"),
+    Option(Need.CONNECTION, "-k", "ask_pass"),
+    Option(Need.CONNECTION, "--connection-password-file", "connection_password_file", prompt="-k"),
+    Option(Need.BECOME, "-b", "become"),
+    Option(Need.BECOME, "--become-method", "become_method"),
+    Option(Need.BECOME, "--become-user", "become_user"),
+    Option(Need.BECOME, "-K", "become_ask_pass"),
+    Option(Need.BECOME, "--become-password-file", "become_password_file", prompt="-K"),
+    Option(Need.VAULT, "-J", "ask_vault_pass"),
     # -J cannot be combined with another password file.
-    Option(Need.VAULT, "--vault-password-file --vault-pass-file", prompt="--vault-id prompt"),
-    Option(Need.VAULT, "--vault-id", prompt="--vault-id {label}prompt"),
+    Option(Need.VAULT, "--vault-password-file", "vault_password_files", prompt="--vault-id prompt"),
+    Option(Need.VAULT, "--vault-id", "vault_ids", prompt="--vault-id {label}prompt"),
 )
-# The parser must know the other short options, because they can be joined with these, as in -vK.
-OTHER_FLAGS = "vCD"
-OTHER_VALUES = "efilMt"
-# Standard input and the shell's <(...) end with the run. The source of a vault ID may have a label.
-STREAM = re.compile(r"(?P<label>[^@]*@)?(-|/dev/stdin|/dev/fd/\d+|/proc/[^/]+/fd/\d+)")
+# Standard input and the shell's <(...) end with the run. Ansible may have followed their links.
+# The source of a vault ID may have a label.
+STREAM = re.compile(r"(?P<label>[^@]*@)?(-|/dev/stdin|/dev/(fd|pts)/\d+|/proc/[^/]+/fd/.+|.+ \(deleted\))")
 # SSH arguments can contain a password in a variable, or in the command of another program than ssh.
 MAY_HAVE_SECRET = re.compile(r"""sshpass|setenv|command(=|\s)(?![\s='"]*(\S*/)?ssh\s)""", re.IGNORECASE)
 
 
 def of_this_run(needs: Need = Need.ALL) -> str:
     """Return the quoted options of this run that serve these `needs`, with a space before each."""
-    is_ansible = bool(context.CLIARGS.get("args"))  # Another program that loads the plugins has other options.
-    return repeated(sys.argv[1:], needs) if is_ansible else ""
-
-
-def repeated(arguments: t.Sequence[str], needs: Need = Need.ALL) -> str:
-    """Return those of a command's `arguments` that serve these `needs`, quoted and with a space before each."""
-    try:
-        typed = vars(_parser().parse_known_args(arguments)[0])
-    except argparse.ArgumentError:  # A later Ansible may have more short options.
+    if not context.CLIARGS.get("args"):  # Another program that loads the plugins has other options.
         return ""
+    defaults = _defaults()
     words = []
     for option in OPTIONS:
-        if option.need in needs:
-            words += [_printed(option, value) for value in typed[option.names] or ()]
+        given = context.CLIARGS.get(option.key)
+        if option.need in needs and given and given != defaults[option.key]:
+            values = given if isinstance(given, (list, tuple)) else [given]
+            words += [option.name if value is True else _printed(option, str(value)) for value in values]
     return "".join(f" {word}" for word in words if word)
 
 
-def _parser() -> argparse.ArgumentParser:
-    parser = argparse.ArgumentParser(add_help=False, exit_on_error=False)
-    for option in OPTIONS:
-        if option.has_value:
-            parser.add_argument(*option.names.split(), dest=option.names, action="append")
-        else:
-            parser.add_argument(*option.names.split(), dest=option.names, action="store_const", const=[""])
-    for letter in OTHER_FLAGS:
-        parser.add_argument(f"-{letter}", action="store_true")
-    for letter in OTHER_VALUES:
-        parser.add_argument(f"-{letter}")
-    return parser
+def _defaults() -> dict[str, t.Any]:
+    """Return the values that a command without options has, among them those from ansible.cfg."""
+    from ansible.cli.arguments import option_helpers  # The import checks the terminal, as for a command of Ansible.
+
+    parser = argparse.ArgumentParser()
+    option_helpers.add_connect_options(parser)
+    option_helpers.add_runas_options(parser)
+    option_helpers.add_vault_options(parser)
+    return vars(parser.parse_args([]))
 
 
 def _printed(option: Option, value: str) -> str:
     """Return an option with its quoted value, or an empty string if it cannot be repeated."""
-    name = option.names.split()[0]
-    if not option.has_value:
-        return name
     if stream := STREAM.fullmatch(value):
         return option.prompt.format(label=shlex.quote(stream["label"]) if stream["label"] else "")
-    if name.endswith("-args") and MAY_HAVE_SECRET.search(value):
+    if option.name.endswith("-args") and MAY_HAVE_SECRET.search(value):
         return ""
     separator = "=" if value.startswith("-") else " "  # Ansible would take the value for another option.
-    return f"{name}{separator}{shlex.quote(value)}"
+    return f"{option.name}{separator}{shlex.quote(value)}"

@@ -1,9 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests of the options that a printed command keeps from the run."""
 
+import os
 import shlex
+import tempfile
 
 import pytest
+from ansible import constants
 from ansible.cli.adhoc import AdHocCLI
 from ansible.cli.playbook import PlaybookCLI
 
@@ -20,14 +23,14 @@ CASES = [
     ("-vbKkuada", "-u ada -k -b -K"),
     ("-eKk=1 -lk -i Kuk.yml", ""),
     ("--user=ada --ask-become-pass --ask-vault-pass", "-u ada -K -J"),
-    ("--ask-bec --private ../id", "--private-key ../id -K"),
-    ("--key-file='~/my key' -c ssh -T 30", "-c ssh -T 30 --private-key '~/my key'"),
+    ("--ask-bec --private ../id", "--private-key /id -K"),
+    ("--key-file='~/my key' -c local -T 30", "-c local -T 30 --private-key '/ada/my key'"),
     ("--become --become-method su --become-user root", "-b --become-method su --become-user root"),
-    ("--become-pass-file b --conn-pass-file c", "--connection-password-file c --become-password-file b"),
-    ("--vault-pass-file a --vault-password-file b", "--vault-password-file a --vault-password-file b"),
+    ("--become-pass-file b --conn-pass-file c", "--connection-password-file /c --become-password-file /b"),
+    ("--vault-pass-file a --vault-password-file b", "--vault-password-file /a --vault-password-file /b"),
     ("--vault-id dev@prompt --vault-id prod@keys/client.py", "--vault-id dev@prompt --vault-id prod@keys/client.py"),
     ("--become-password-file /dev/fd/63 --connection-password-file -", "-k -K"),
-    ("--vault-password-file /proc/self/fd/11 --vault-password-file a", "--vault-id prompt --vault-password-file a"),
+    ("--vault-password-file /proc/self/fd/11 --vault-password-file a", "--vault-id prompt --vault-password-file /a"),
     ("--vault-id dev@/dev/stdin --private-key /dev/fd/62", "--vault-id dev@prompt"),
     ("--ssh-extra-args=-4 --ssh-common-args='-J bastion'", "--ssh-common-args='-J bastion' --ssh-extra-args=-4"),
     (BASTION, BASTION),
@@ -46,12 +49,13 @@ def parse(program, arguments):
 @pytest.fixture
 def typed(monkeypatch):
     """Return a function that makes this process look like a run of build with these options."""
+    monkeypatch.chdir("/")  # Ansible makes paths absolute.
+    monkeypatch.setenv("HOME", "/ada")
     monkeypatch.delenv(command_line.LOCAL_MAKE, raising=False)
     monkeypatch.setattr(command_line, "program", lambda name: name)
 
     def run_with(options):
         arguments = [*shlex.split(options), "holdfast.raft.build"]
-        monkeypatch.setattr(login_options.sys, "argv", ["ansible-playbook", *arguments])
         monkeypatch.setattr(login_options.context, "CLIARGS", vars(parse(PlaybookCLI, arguments)))
 
     return run_with
@@ -67,10 +71,20 @@ def test_a_command_keeps_the_login_but_no_secret(typed, options, kept):
     assert parse(AdHocCLI, [*shlex.split(ad_hoc)[1:], "localhost"]).args == "localhost"
 
 
-def test_defaults_from_the_configuration_are_not_printed(typed):
+def test_defaults_from_the_configuration_are_not_printed(typed, monkeypatch):
+    defaults = {"DEFAULT_REMOTE_USER": "ada", "DEFAULT_BECOME_ASK_PASS": True, "DEFAULT_PRIVATE_KEY_FILE": "~/id"}
+    for name, value in defaults.items():
+        monkeypatch.setattr(constants, name, value)
     typed("")
-    login_options.context.CLIARGS.update(remote_user="ada", become_ask_pass=True)
+    assert login_options.context.CLIARGS["remote_user"] == "ada"
     assert login_options.of_this_run() == ""
+
+
+def test_an_open_pipe_or_here_document_is_not_printed(typed):
+    reader, writer = os.pipe()
+    with open(reader), open(writer, "w"), tempfile.TemporaryFile() as document:
+        typed(f"--become-password-file /dev/fd/{reader} --conn-pass-file /dev/fd/{document.fileno()}")
+    assert login_options.of_this_run() == " -k -K"
 
 
 @pytest.mark.parametrize(
