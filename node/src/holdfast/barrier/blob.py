@@ -46,11 +46,6 @@ def encode(ciphertext: bytes, iv: bytes = b"", key_id: str = "", wrapped_key: by
     )
 
 
-def decode(blob: bytes) -> bytes:
-    """Return the ciphertext of a BlobInfo. Raises BlobError if it is malformed or has no ciphertext."""
-    return parse(blob).ciphertext
-
-
 def parse(blob: bytes) -> Blob:
     """Decode a BlobInfo. Raises BlobError if it is malformed or has no ciphertext."""
     found = _fields(blob)

@@ -18,13 +18,13 @@ from holdfast.seals.shamir import Shamir, decrypt, encrypt
 
 @given(st.binary(max_size=500))
 def test_blob_round_trip(ciphertext: bytes) -> None:
-    assert blob.decode(blob.encode(ciphertext)) == ciphertext
+    assert blob.parse(blob.encode(ciphertext)).ciphertext == ciphertext
 
 
 @given(st.binary(max_size=60))
 def test_rubbish_is_refused_or_read_but_never_crashes(rubbish: bytes) -> None:
     try:
-        assert isinstance(blob.decode(rubbish), bytes)
+        assert isinstance(blob.parse(rubbish).ciphertext, bytes)
     except blob.BlobError:
         return
 
@@ -33,9 +33,9 @@ def test_other_fields_are_skipped() -> None:
     key_info = b"\x2a\x04\x1a\x02id"
     wrapped = b"\x20\x01"
     fixed = b"\x31" + bytes(8) + b"\x3d" + bytes(4)
-    assert blob.decode(key_info + wrapped + fixed + blob.encode(b"abc")) == b"abc"
+    assert blob.parse(key_info + wrapped + fixed + blob.encode(b"abc")).ciphertext == b"abc"
     with pytest.raises(blob.BlobError):
-        blob.decode(key_info)
+        blob.parse(key_info)
 
 
 def test_seal_round_trip_and_wrong_key() -> None:

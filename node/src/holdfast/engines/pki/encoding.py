@@ -7,6 +7,8 @@ import base64
 import re
 from datetime import UTC, datetime
 
+from cryptography.hazmat import asn1
+
 from holdfast import decoding
 from holdfast.logical.response import ApiError
 
@@ -15,7 +17,6 @@ BIT_STRING = 0x03
 UTF8 = 0x0C
 SEQUENCE = 0x30
 UTC_TIME = 0x17
-_GENERALIZED_TIME = 0x18
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]{1,40})-----([A-Za-z0-9+/=\s]*+)-----END \1-----", re.ASCII)
 _SERIAL = re.compile(r"(?:[0-9a-f]{2}){1,32}")
 _PKCS7_SIGNED_DATA = bytes.fromhex("06092a864886f70d010702")  # The OID 1.2.840.113549.1.7.2.
@@ -65,11 +66,9 @@ def children(der: bytes) -> list[bytes]:
 
 def der_time(seconds: float) -> bytes:
     """Return a Unix time as a time of X.509."""
-    moment = datetime.fromtimestamp(seconds, UTC)
-    digits = moment.strftime("%Y%m%d%H%M%SZ").encode()
-    if moment.year <= _LAST_SHORT_YEAR:
-        return element(UTC_TIME, digits[2:])
-    return element(_GENERALIZED_TIME, digits)
+    moment = datetime.fromtimestamp(seconds, UTC).replace(microsecond=0)
+    is_short = _FIRST_YEAR <= moment.year <= _LAST_SHORT_YEAR
+    return asn1.encode_der(asn1.UTCTime(moment) if is_short else asn1.GeneralizedTime(moment))
 
 
 def pem(label: str, der: bytes) -> str:
