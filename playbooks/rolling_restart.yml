@@ -114,6 +114,8 @@
   tasks:
     - name: Read the cluster's state
       ansible.builtin.import_tasks: tasks/show.yml
+      vars:
+        _hf_may_end_play: true
 
     # The stored snapshots need the old seal.
     - name: Store a snapshot with the new seal

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Reads the cluster's state and proves the stored keys. steps/check_result.yml prints them, if the run gets there.
+# A play sets _hf_may_end_play if `needs_no_tasks` of the step show covers the conditions of all its later tasks.
 - name: Confirm that the cluster serves requests
   block:
     - name: Let a failure reach the rescue on all hosts
@@ -12,6 +13,13 @@
               check_follows: "{{ _hf_has_closing_check }}"
           register: _hf_summary
           run_once: true
+
+    # Ansible starts a process for each task and host, even to skip it. A meta task needs none.
+    - name: End the play if the state leaves nothing to do
+      ansible.builtin.meta: end_play
+      when:
+        - _hf_may_end_play | default(false)
+        - _hf_summary.needs_no_tasks | default(false)
 
     - name: Add what only the hosts know
       ansible.builtin.include_tasks: show_with_logs.yml

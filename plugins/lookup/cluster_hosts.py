@@ -66,6 +66,7 @@ from ansible.release import __version__
 from ansible.utils.display import Display
 
 from ..plugin_utils._ansible.bytecode import use_cache
+from ..plugin_utils._ansible.versions import cache_vars_file
 
 RUNTIME = pathlib.Path(__file__).parents[2] / "meta" / "runtime.yml"
 PLAYBOOKS = pathlib.Path(__file__).parents[2] / "playbooks"
@@ -141,11 +142,19 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         match no host.
         """
         _prepare_run()
+        self._cache_shared_variables()
         try:
             return self._hosts(terms, variables or {}, kwargs)
         except AnsibleLookupError as exc:
             self._report(exc.message, variables or {})
             raise
+
+    def _cache_shared_variables(self) -> None:
+        """Parse vars/plan.yml once. The cache needs the path by which the play was found, which may contain links."""
+        directory = pathlib.Path(self._loader.get_basedir())
+        for parent in (directory, directory.parent):
+            if parent.resolve() == PLAYBOOKS.resolve():
+                cache_vars_file(self._loader, str(parent / "vars" / "plan.yml"))
 
     def _report(self, error: str, variables: dict[str, t.Any]) -> None:
         """Write the result of a run that is refused before its first task, and so before any callback hears of it."""

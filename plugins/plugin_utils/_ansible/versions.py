@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import typing as t
+
 from ansible.release import __version__
 from ansible.utils.display import Display
 
@@ -18,6 +20,14 @@ def warn_unwrapped(text: str) -> None:
         Display().warning(text, formatted=True)
     else:
         Display().warning(text)
+
+
+def cache_vars_file(loader: t.Any, path: str) -> None:
+    """Keep a file of `vars_files` in the loader's cache. Ansible would parse it again for every play, task and host."""
+    if CORE < (2, 19):
+        loader.load_from_file(path, unsafe=True)
+    else:
+        loader.load_from_file(path, unsafe=True, trusted_as_template=True)
 
 
 def skipped_result(reason: str) -> dict[str, object]:

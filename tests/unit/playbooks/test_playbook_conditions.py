@@ -10,6 +10,7 @@ import yaml
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import VERDICTS, Report
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import NEED_TASKS
 from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import (
     FILES,
     does,
@@ -33,6 +34,19 @@ def test_no_task_that_can_be_skipped_replaces_the_plan():
     """
     every = [one for file in FILES for one in tasks(file)]
     assert [one["name"] for one in every if one.get("register") == "holdfast_plan" and one["when"]] == []
+
+
+def test_a_play_ends_after_reading_the_state_only_if_it_would_skip_all_its_other_tasks():
+    """A condition on any other key of the summary or the plan is an error here, because that key is undefined."""
+    variables = {**planned(), "_hf_summary": dict.fromkeys(NEED_TASKS, "")}
+    shown = list(flattened(load("tasks/show"), []))
+    later_tasks = shown[shown.index(task("tasks/show", "meta")) + 1 :]
+    plays = [play for file in FILES for play in load(file) if "_hf_may_end_play" in str(play.get("tasks"))]
+    assert plays
+    for play in plays:
+        first, *others = flattened([play], [])
+        assert does(first, "show.yml _hf_may_end_play")
+        assert [entry["name"] for entry in (*later_tasks, *others) if runs(entry, variables)] == []
 
 
 @pytest.mark.parametrize("verdict", VERDICTS)

@@ -62,11 +62,12 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
     configuration = text_of(paths.configuration)
     # An earlier attempt may have left a unit that systemd keeps restarting.
     idle = unit and not pid and not has_state(paths.data)
+    sockets = listeners()  # The kernel needs several milliseconds for this list.
     for purpose, listen, name in (
         ("API", addresses.listen, "api_addr"),
         ("cluster", addresses.cluster_listen, "cluster_addr"),
     ):
-        holder = holder_of(listen, pid, configuration)
+        holder = holder_of(listen, pid, configuration, sockets)
         if not holder:
             continue
         advice = f"choose another port with holdfast_node_{name}, or use another host"
@@ -151,14 +152,15 @@ def _other_configuration(directories: t.Iterable[str]) -> str:
     return ""
 
 
-def holder_of(listen: str, pid: int, configuration: str) -> str:
+def holder_of(listen: str, pid: int, configuration: str, sockets: list[Listener] | None = None) -> str:
     """Describe the process that blocks the listen address `listen`, or return "" if there is none.
 
-    The node's own process, identified by `pid` and `configuration`, does not count.
+    The node's own process, identified by `pid` and `configuration`, does not count. `sockets` is a recent result of
+    `listeners`.
     """
     wanted = resolved(listen)
     holders = []
-    for listener in listeners():
+    for listener in listeners() if sockets is None else sockets:
         if any(overlap(listener.place, address) for address in wanted):
             holder = process_of(listener.inode, pid)
             is_own = holder == pid if holder else _looks_like_own(listener, pid, configuration)

@@ -45,6 +45,8 @@ STATUS_TIMEOUT_S = 1.5  # A dead host must not delay the playbook status for lon
 POLL_INTERVAL_S = 0.5
 # The rules that rely only on autopilot, which is wrong for some seconds after a restore or a restart.
 LAGGING_RULES = ("unhealthy", "dead_member", "low_tolerance")
+# The keys of the result of `show` that make one of the following tasks run.
+NEED_TASKS = ("log_hosts", "successor_hosts", "shell", "ends_run", "key_fault", "has_new_seal")
 
 
 def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
@@ -147,6 +149,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         "shell": shell,
         "shell_file": inputs.paths.environment,
     }
+    result["needs_no_tasks"] = not plan.get("checks_policies") and not any(result[key] for key in NEED_TASKS)
     if successor_hosts and not result["log_hosts"] and not tried_hosts:
         result["info"] = info
     if not plan.get("settled") and outage(evidence):

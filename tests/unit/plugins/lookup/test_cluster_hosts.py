@@ -11,6 +11,7 @@ import typing as t
 
 import pytest
 import yaml
+from ansible.parsing.dataloader import DataLoader
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.lookup import cluster_hosts
@@ -115,5 +116,16 @@ def test_the_host_pattern_comes_from_the_latest_plan(plans: dict[str, dict[str, 
         "groups": {"holdfast": ["a", "b"]},
         "hostvars": {host: {"holdfast_plan": plans.get(host)} for host in ("a", "b")},
     }
-    found = cluster_hosts.LookupModule(loader=None).run(["holdfast"], known, planned="restarting")
+    found = cluster_hosts.LookupModule(DataLoader()).run(["holdfast"], known, planned="restarting")
     assert found == [pattern]
+
+
+@pytest.mark.parametrize("directory", ["playbooks", "playbooks/steps"])
+def test_the_shared_variables_are_parsed_once(directory: str, tmp_path: pathlib.Path) -> None:
+    (tmp_path / "playbooks").symlink_to(ROOT / "playbooks")
+    loader = DataLoader()
+    loader.set_basedir(str(tmp_path / directory))
+    cluster_hosts.LookupModule(loader).run([""], {}, planned="wanted")
+    path = str(tmp_path / "playbooks/vars/plan.yml")
+    first, second = (loader.load_from_file(path, cache="vaulted", unsafe=True) for _ in range(2))
+    assert first is second

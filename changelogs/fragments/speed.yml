@@ -1,0 +1,3 @@
+---
+minor_changes:
+  - playbooks - A ``build`` that changes nothing is faster. ``--list-tasks`` shows a restart as one task.
