@@ -242,25 +242,42 @@ check-collection:
 # The number of test processes at once. Idle servers need processor time too, so more make two cores slower.
 WORKERS ?= 3
 test test-slow gates nightly: export PYTHONPATH := $(CURDIR)/tests/framework/startup
-# This takes make targets, and the suites of tools/ci/suites.py.
-PARTS := $(BIN)/python -m tools.ci.run_targets --jobs=$(WORKERS)
+# A test runs in `make test` unless it has one of these markers, `live` or `gate`; see docs/develop/testing.md.
+SLOW := slow or root or postgres
+COLLECTION_TESTS := tests/playbooks tests/servers tests/unit
+# Some tests run make, and must not inherit this run's options.
+PYTEST = MAKEFLAGS= PYTHONHASHSEED=0 python -m pytest -q --tb=short -n $(WORKERS) $(if $(KEEP_GOING),,--exitfirst)
+SUBMAKE = $(MAKE) --no-print-directory --jobs=1 $(if $(KEEP_GOING),--keep-going)
+# Run some targets one after another, and list the tests that they skipped.
+in_turn = set -o pipefail; $(SUBMAKE) $(1) 2>&1 | $(BIN)/python -m tools.ci.skips
 
 .PHONY: test
 test: venv ## Run the fast tests and linters (no root); KEEP_GOING=1 continues after a failure
-	@$(PARTS) collection-fast node-fast lint $(OR_BLAME_PYTHON)
+	@$(call in_turn,lint test-collection-fast test-node-fast) $(OR_BLAME_PYTHON)
 
 .PHONY: test-slow
 test-slow: venv ## Run the remaining CI tests; tests are skipped if they need root, PostgreSQL or Vault and it is unavailable
-	@$(PARTS) check-collection check-node check-ansible test-sanity test-molecule-default collection-slow \
-	  test-hosts test-released test-openbao live node-slow check-workflows
+	@$(call in_turn,test-programs test-collection-slow test-live test-node-slow)
 
 .PHONY: test-all
 test-all: venv ## Run `make test`, then `make test-slow`
-	@$(MAKE) --no-print-directory --jobs=1 $(if $(KEEP_GOING),--keep-going) test test-slow
+	@$(SUBMAKE) test test-slow
 
-.PHONY: test-node-fast test-node-slow test-collection-fast test-collection-slow
-test-node-fast test-node-slow test-collection-fast test-collection-slow: venv
-	@$(PARTS) $(@:test-%=%)
+# These checks are one process each. The longest start first, so that all end at about the same time.
+.PHONY: test-programs
+test-programs: venv
+	@$(SUBMAKE) --jobs=$(WORKERS) --output-sync test-sanity test-released test-hosts check-ansible test-openbao \
+	  test-molecule-default check-collection check-node check-workflows
+
+.PHONY: test-collection-fast test-collection-slow test-node-fast test-node-slow
+test-collection-fast: venv
+	$(PYTEST) -m "not (gate or live or $(SLOW))" $(COLLECTION_TESTS)
+test-collection-slow: venv
+	$(PYTEST) -m "not (gate or live) and ($(SLOW))" $(COLLECTION_TESTS)
+test-node-fast: venv
+	cd node && $(PYTEST) -m "not (gate or $(SLOW))"
+test-node-slow: venv
+	cd node && $(PYTEST) -m "not gate and ($(SLOW))"
 
 # Shell functions that list the files that differ from origin/main: `touched` with the deleted ones, `changed` without.
 LIST_CHANGES = touched() { git diff --name-only --no-renames $$diff_filter "$$(git merge-base HEAD origin/main 2>/dev/null || echo HEAD)" -- "$$@" && \
@@ -276,13 +293,13 @@ quick: venv ## Lint the files that differ from origin/main, and run the fast tes
 	  if [ -n "$$(changed 'plugins/*.py')" ]; then ($(TYPES)); fi; \
 	  cd node; changed 'src/*.py' | sed 's|^node/||' | xargs -r mypy
 	@$(LIST_CHANGES); suites=; \
-	  [ -z "$$(touched ':!node')" ] || suites=collection-fast; \
-	  [ -z "$$(touched node)" ] || suites="$$suites node-fast"; \
-	  if [ -n "$$suites" ]; then $(PARTS) $$suites; else echo "No file has changed. make test runs all fast tests."; fi
+	  [ -z "$$(touched ':!node')" ] || suites=test-collection-fast; \
+	  [ -z "$$(touched node)" ] || suites="$$suites test-node-fast"; \
+	  if [ -n "$$suites" ]; then $(SUBMAKE) $$suites; else echo "No file has changed. make test runs all fast tests."; fi
 
 .PHONY: test-node
 test-node: venv ## Run the server's tests
-	@$(PARTS) node-fast node-slow
+	@$(SUBMAKE) test-node-fast test-node-slow
 
 .PHONY: test-pythons
 test-pythons: venv ## Run `make cluster` and `make test` in a copy without .git, on the newest Python or on VERSIONS="3.12 3.13"
@@ -301,11 +318,13 @@ test-released: venv ## Check compatibility with the interfaces, requests, invent
 
 .PHONY: test-units
 test-units: venv ## Run the collection's unit tests, and its tests with single servers
-	@$(PARTS) units
+	$(PYTEST) -m "not gate" tests/servers tests/unit
 
 .PHONY: test-live
 test-live: venv ## Test the modules against the OpenBao or Vault binary in BAO_BIN, or else Vault from conda-forge
-	@$(PARTS) live
+	@program=$$($(BIN)/python -m tools.live_server) || exit 1; \
+	[ -n "$$program" ] || { echo "live: skipped, it needs OpenBao or Vault"; exit 0; }; \
+	BAO_BIN="$$program" $(PYTEST) -m "live and not gate" tests/live $(COLLECTION_TESTS)
 
 # CI sets only OPENBAO, so that its other tests still use Vault.
 OPENBAO ?= $(BAO_BIN)
@@ -348,7 +367,7 @@ attack: venv ## Fuzz each parser for SECONDS (default 900), then run the flood t
 
 .PHONY: test-plays
 test-plays: venv ## Run the playbook tests on local servers: the cluster lifecycle, operator mistakes and AWX jobs
-	@$(PARTS) playbooks
+	$(PYTEST) -m "not gate" tests/playbooks
 
 .PHONY: test-molecule
 test-molecule: venv ## Run the Molecule scenarios for a cluster and for each role

@@ -103,4 +103,5 @@ jobs:
       - uses: ./.github/actions/set-up-openbao
         if: matrix.target == 'test-openbao'
       - name: Run make ${{ matrix.target }}, and fail on an unexpected skip
-        run: VERBOSE=1 python3 -m tools.ci.run_targets ${{ matrix.target }}
+        shell: bash  # This sets pipefail.
+        run: make ${{ matrix.target }} 2>&1 | python3 -m tools.ci.skips

@@ -10,33 +10,14 @@ from collections.abc import Callable
 from typing import Any
 
 
-class ServerTimeout(AssertionError):
-    """A real server process did not start, stop, elect a leader or respond in time.
-
-    The test runner knows this name, and may repeat a slow file for it. Never raise it for a wrong result.
-    """
-
-
-def wait_for(
-    condition: Callable[[], Any],
-    what: str,
-    timeout: float = 60.0,
-    *,
-    interval: float = 0.03,
-    error: type[AssertionError] = AssertionError,
-) -> Any:
+def wait_for(condition: Callable[[], Any], what: str, timeout: float = 60.0, *, interval: float = 0.03) -> Any:
     """Poll until `condition()` is true and return its value. Fail with `what` after `timeout` seconds."""
     deadline = time.monotonic() + timeout
     while not (value := condition()):
         if time.monotonic() >= deadline:
-            raise error(f"timed out waiting until {what}")
+            raise AssertionError(f"timed out waiting until {what}")
         time.sleep(interval)
     return value
-
-
-def wait_for_server(condition: Callable[[], Any], what: str, timeout: float = 60.0, *, interval: float = 0.03) -> Any:
-    """Wait like `wait_for` until a real server has started or leads. Raise ServerTimeout if it takes too long."""
-    return wait_for(condition, what, timeout, interval=interval, error=ServerTimeout)
 
 
 async def eventually(condition: Callable[[], Any], timeout: float = 15.0, *, interval: float = 0.01) -> Any:

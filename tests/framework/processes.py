@@ -11,7 +11,7 @@ import typing as t
 
 import requests
 
-from framework.waiting import ServerTimeout, until
+from framework.waiting import until
 from tools.local_cluster import reserve_ports
 
 # A single server cannot lose an election, so it gets the shortest timeout that all products allow.
@@ -67,7 +67,7 @@ class ServerProcess:
         environment = {"HOME": str(self.home), "AWS_EC2_METADATA_DISABLED": "true"}
         self.process = self.launch(command, environment)
         try:
-            until(self._responds, self.end_of_log, failure=ServerTimeout)
+            until(self._responds, self.end_of_log)
         except BaseException:
             self.stop()
             raise

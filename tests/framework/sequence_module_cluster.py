@@ -11,7 +11,7 @@ import typing as t
 from framework.processes import FAST, ServerProcess
 from framework.sequence_module_steps import NON_VOTER, VOTER, Setup
 from framework.single_server import HOLDFAST, Api, leader_of, transit_seal
-from framework.waiting import ServerTimeout, until
+from framework.waiting import until
 from tools.local_database import Postgres
 
 RAFT = "sys/storage/raft"
@@ -78,7 +78,7 @@ class Servers(contextlib.ExitStack):
                 self.processes[name].start()
         if self.setup.has_auto_unseal:
             expected = [name for name in names if name in self.roles and name not in self.empty]
-            until(lambda: all(map(self.is_unsealed, expected)), lambda: "no auto-unseal", failure=ServerTimeout)
+            until(lambda: all(map(self.is_unsealed, expected)), lambda: "no auto-unseal")
 
     def url(self, name: str) -> str:
         return self.processes[name].url

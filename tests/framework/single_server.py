@@ -16,7 +16,7 @@ import typing as t
 import requests
 
 from framework.processes import ServerProcess
-from framework.waiting import ServerTimeout, until
+from framework.waiting import until
 from tools.checkout import collections_path
 
 PROGRAMS = pathlib.Path(sys.executable).parent
@@ -57,7 +57,7 @@ class Api:
     def unseal(self, shares: t.Sequence[str]) -> None:
         for share in shares:
             self.request("PUT", "sys/unseal", {"key": share})
-        until(lambda: self.request("GET", "sys/health").status_code == 200, failure=ServerTimeout)
+        until(lambda: self.request("GET", "sys/health").status_code == 200)
 
     def makes_a_root_token(self, shares: t.Sequence[str]) -> bool:
         """Return whether these keys can generate a root token. This validates them independently of the collection."""
@@ -82,7 +82,7 @@ def leader_of(servers: t.Collection[Api]) -> Api:
     def active_servers() -> list[Api]:
         return [server for server in servers if server.request("GET", "sys/health").status_code == 200]
 
-    return until(active_servers, lambda: "no server is active", failure=ServerTimeout)[0]
+    return until(active_servers, lambda: "no server is active")[0]
 
 
 def shares_in(path: pathlib.Path) -> list[str]:

@@ -10,20 +10,15 @@ Value = t.TypeVar("Value")
 LONGEST_PAUSE = 0.2  # seconds
 
 
-class ServerTimeout(TimeoutError):
-    """A real server did not start or elect a leader in time. The slow suites repeat the file once."""
-
-
 def until(
     condition: t.Callable[[], Value],
     explain: t.Callable[[], object] | None = None,
     seconds: float = 120,
     ignore: tuple[type[Exception], ...] = (OSError,),
-    failure: type[TimeoutError] = TimeoutError,
 ) -> Value:
     """Call `condition` until it returns a true value, and return that value.
 
-    The exceptions in `ignore` count as false; those of requests are OSErrors. After `seconds`, raise `failure`
+    The exceptions in `ignore` count as false; those of requests are OSErrors. After `seconds`, raise TimeoutError
     with the result of `explain`. The default is generous, because the machine may be busy.
     """
     deadline = time.monotonic() + seconds
@@ -36,6 +31,6 @@ def until(
         except ignore as ignored:
             error = ignored
         if time.monotonic() > deadline:
-            raise failure(explain() if explain else f"the condition is false after {seconds:g} s") from error
+            raise TimeoutError(explain() if explain else f"the condition is false after {seconds:g} s") from error
         time.sleep(pause)
         pause = min(pause * 1.2, LONGEST_PAUSE)

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import shutil
 import typing as t
 
 import pytest
@@ -35,6 +36,8 @@ def cluster(
     unbuilt = LocalCluster(tmp_path_factory.mktemp("cluster"), archive)
     yield unbuilt
     unbuilt.stop_all()
+    if not request.session.testsfailed:
+        shutil.rmtree(unbuilt.state, ignore_errors=True)  # Each cluster takes 200 MB.
 
 
 @pytest.fixture

@@ -13,7 +13,7 @@ import time
 import typing as t
 import urllib.parse
 
-from tools.ci.run_targets import allowed_skips, skips_in
+from tools.ci.skips import allowed_skips, skips_in
 from tools.gates import passes
 from tools.gates.parts import Part
 

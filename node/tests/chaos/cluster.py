@@ -16,7 +16,7 @@ from tests.chaos.client import MOUNTS, Load
 from tests.chaos.judge import TOTALS
 from tests.chaos.shim import Shim
 from tests.integration.harness import Server, ServerGroup
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 
 
 def certificate(folder: Path, addresses: list[str]) -> tuple[Path, Path]:
@@ -114,7 +114,7 @@ def another_leads(cluster: ServerGroup, old: Server) -> Server:
         others = [s for s in cluster.running() if s is not old]
         return next((s for s in others if s.get("sys/health", timeout=1.0).status == 200), None)
 
-    found: Server = wait_for_server(find, "another server leads", 40)
+    found: Server = wait_for(find, "another server leads", 40)
     return found
 
 

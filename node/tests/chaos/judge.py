@@ -13,7 +13,7 @@ from tests.chaos.client import LEDGER, TIMEOUT, Connection, History, Load, keep
 from tests.integration.harness import Server, ServerGroup
 from tests.integration.test_faults import state_on_disk
 from tests.linearizability import Model, Register, Versioned, check
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 
 
 @dataclass(slots=True)
@@ -119,7 +119,7 @@ def settle(load: Load, folder: Path, *, lead_each: bool = False) -> None:
     With `lead_each`, every acknowledged write is also read from each server while it is the leader.
     """
     cluster, history = load.cluster, load.history
-    wait_for_server(lambda: cluster.leader(40.0), "there is a leader", 60)
+    wait_for(lambda: cluster.leader(40.0), "there is a leader", 60)
     for server in cluster.servers.values():
         wait_for(lambda s=server: s.get(f"{LEDGER}/none", timeout=5.0).status == 404, "the server answers", 60)
     load.read_everything()

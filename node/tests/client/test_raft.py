@@ -21,7 +21,7 @@ import hvac
 import pytest
 
 from tests.integration.harness import Server, environment
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 from .conftest import Cli
@@ -163,7 +163,7 @@ def test_cluster(cluster: Cluster, tmp_path: Path) -> None:
 
     # SIGTERM of the leader: exit 0, and the others go on at once
     assert cluster.servers[0].stop() == 0
-    leader = wait_for_server(lambda: client.sys.read_leader_status().get("leader_address"), "a new leader")
+    leader = wait_for(lambda: client.sys.read_leader_status().get("leader_address"), "a new leader")
     assert leader != cluster.servers[0].address
     kv.create_or_update_secret("app/after", {"n": 1})
     assert "Traceback" not in "".join(server.output() for server in cluster.servers)
@@ -199,7 +199,7 @@ def test_snapshot_of_another_cluster(start_server: Callable[..., Server], tmp_pa
         keys = client.sys.initialize(secret_shares=1, secret_threshold=1)
         client.sys.submit_unseal_key(keys["keys"][0])
         client.token = keys["root_token"]
-        wait_for_server(partial(is_active, client), "the server is active")
+        wait_for(partial(is_active, client), "the server is active")
         made.append((Cli(environment(BAO_ADDR=server.address, BAO_TOKEN=keys["root_token"])), client))
     (cli_a, _), (cli_b, client_b) = made
     snapshot = str(tmp_path / "a.snap")

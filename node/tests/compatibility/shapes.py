@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.integration.harness import Server, ServerGroup
-from tests.polling import wait_for_server
+from tests.polling import wait_for
 
 RECORDINGS = Path(__file__).parents[1] / "fixtures" / "status-shapes"
 # The real servers do not create their data directory, so create it next to the configuration.
@@ -79,7 +79,7 @@ def _lifecycle(cluster: ServerGroup, seal: str) -> Shapes:
     second = cluster.add("n2")
     cluster.join(second, first)
     cluster.wait_voters(2)
-    wait_for_server(lambda: second.get("sys/leader").json.get("leader_address"), "the standby knows the leader")
+    wait_for(lambda: second.get("sys/leader").json.get("leader_address"), "the standby knows the leader")
     shapes |= _read(second, f"standby, {seal}")
     return shapes | _read(first, f"active, {seal}", _PUBLIC_PATHS + _ACTIVE_PATHS)
 
@@ -93,7 +93,7 @@ def _transit_seal(server: Server) -> dict[str, Any]:
 
 def _sealed(server: Server, seal: str) -> Shapes:
     assert server.post("sys/seal").status == 204
-    wait_for_server(lambda: server.get("sys/seal-status").json["sealed"], "the server is sealed")
+    wait_for(lambda: server.get("sys/seal-status").json["sealed"], "the server is sealed")
     return _read(server, f"sealed, {seal}")
 
 

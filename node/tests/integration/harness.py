@@ -21,7 +21,7 @@ import urllib3
 
 from holdfast.eventloop import watchdog
 from tests.integration.forked import ForkedProcess, can_fork
-from tests.polling import ServerTimeout, wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 SOURCE = Path(__file__).parents[2] / "src"
@@ -165,7 +165,7 @@ class Server:
 
     def start(self) -> None:
         self.launch()
-        wait_for_server(lambda: self.get("sys/seal-status").status == 200 or self.ended(), f"{self.node_id} answers")
+        wait_for(lambda: self.get("sys/seal-status").status == 200 or self.ended(), f"{self.node_id} answers")
         assert not self.ended(), self.log.read_text()[-2000:]
 
     def start_with(self, hcl: str, *flags: str) -> None:
@@ -175,7 +175,7 @@ class Server:
             self.config.write_text(hcl, encoding="utf-8")
             flags = (f"-config={self.config}", *flags)
         self.launch(*flags)
-        wait_for_server(lambda: self.ended() or self.output(), f"{self.node_id} starts")
+        wait_for(lambda: self.ended() or self.output(), f"{self.node_id} starts")
         address, tls = self.expect_output(r'Listener 1: tcp \(addr: "([^"]+)", tls: "(\w+)"\)').groups()
         scheme = "http" if tls == "disabled" else "https"
         self.address = f"{scheme}://{address}"
@@ -205,7 +205,7 @@ class Server:
             return self.process.wait(_STOP_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise ServerTimeout(f"{self.node_id} did not stop within {_STOP_TIMEOUT_S} s") from None
+            raise AssertionError(f"{self.node_id} did not stop within {_STOP_TIMEOUT_S} s") from None
 
     def signal(self, number: signal.Signals) -> None:
         assert self.process is not None
@@ -231,7 +231,7 @@ class Server:
         timeout: float | None = None,
         headers: dict[str, str] | None = None,
     ) -> Answer:
-        """Send a request. A late response has the status 0 if `timeout` is given, and else raises ServerTimeout."""
+        """Send a request. A late response has the status 0 if `timeout` is given, and else fails the test."""
         headers = {"X-Vault-Request": "true", **(headers or {})}
         if token or (token is None and self.token):
             headers["X-Vault-Token"] = token or self.token
@@ -247,7 +247,7 @@ class Server:
             )
         except urllib3.exceptions.HTTPError as error:
             if timeout is None and isinstance(error, urllib3.exceptions.ReadTimeoutError):
-                raise ServerTimeout(f"{self.node_id} did not respond to {method} {path[:200]}") from None
+                raise AssertionError(f"{self.node_id} did not respond to {method} {path[:200]}") from None
             return Answer(0, b"")
         return Answer(answer.status, answer.data, {k.lower(): v for k, v in answer.headers.items()})
 
@@ -289,7 +289,7 @@ class ServerGroup:
         self.keys, self.token = answer.json["keys"], answer.json["root_token"]
         first.token = self.token
         self.unseal(first)
-        wait_for_server(lambda: first.get("sys/health").status == 200, "the first server leads")
+        wait_for(lambda: first.get("sys/health").status == 200, "the first server leads")
         for number in range(2, count + 1):
             self.join(self.add(node_id.format(number)), first)
         self.wait_voters(count)
@@ -299,7 +299,7 @@ class ServerGroup:
         for key in self.keys[: self.threshold]:
             answer = server.post("sys/unseal", {"key": key})
             assert answer.status == 200, answer.body
-        wait_for_server(lambda: not server.get("sys/seal-status").json["sealed"], f"{server.node_id} is unsealed")
+        wait_for(lambda: not server.get("sys/seal-status").json["sealed"], f"{server.node_id} is unsealed")
 
     def join(self, server: Server, leader: Server, **more: Any) -> None:
         answer = server.post("sys/storage/raft/join", {"leader_api_addr": leader.address, **self._trust(), **more})
@@ -320,8 +320,8 @@ class ServerGroup:
             return None
 
         try:
-            found: Server = wait_for_server(find, "there is an active server", timeout)
-        except ServerTimeout:
+            found: Server = wait_for(find, "there is an active server", timeout)
+        except AssertionError:
             for server in self.servers.values():
                 status = server.process and server.process.poll()
                 assert status in (None, 0, -signal.SIGKILL), f"no leader, and {server.node_id} ended with {status}"

@@ -14,7 +14,7 @@ from typing import Any
 
 from tests.integration.harness import Answer, Server, ServerGroup
 from tests.linearizability import Operation, Versioned, check
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 
 _NAMES = ("k0", "k1", "k2")
 
@@ -55,7 +55,7 @@ class Group(ServerGroup):
         self.keys, self.token = answer.json["keys"], answer.json["root_token"]
         server.token = self.token
         self.unseal(server)
-        wait_for_server(lambda: server.get("sys/health").status == 200, "the first server leads")
+        wait_for(lambda: server.get("sys/health").status == 200, "the first server leads")
         return server
 
     def grow(self, node_id: str) -> Server:

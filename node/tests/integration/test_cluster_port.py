@@ -36,7 +36,7 @@ from holdfast.storage.raft.backend import RaftStorage
 from holdfast.storage.types import Identity
 from tests.integration.harness import SOURCE, ServerGroup
 from tests.integration.host import settings
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 pytestmark = pytest.mark.slow
@@ -75,7 +75,7 @@ class Host:
                 cwd=root,
                 env={**os.environ, "PYTHONPATH": f"{SOURCE}{os.pathsep}{root}"},
             )
-        wait_for_server(lambda: self.say("status")["leads"], "the server leads")
+        wait_for(lambda: self.say("status")["leads"], "the server leads")
         self.say("add n2 127.0.0.1:1")
         self.say("add n3 127.0.0.1:2")
         assert self.say("remove n2") is True

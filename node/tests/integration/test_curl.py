@@ -22,7 +22,7 @@ from holdfast.snapshot.inspect import pieces_of, verify
 from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group, filled_by_one
 from tests.integration.test_join import certificate
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.ports import free_ports
 from tests.postgres import Postgres, programs
 
@@ -165,7 +165,7 @@ def test_the_requests_of_the_page_with_ha_storage(group: Group, reader: Reader) 
     """Raft beside another storage: `bootstrap` forms the cluster, a join names no address, there are no snapshots."""
     leader = filled_by_one(group)
     assert reader.runs(BOOTSTRAP, leader) == (200, b"")
-    wait_for_server(lambda: leader.get("sys/health").status == 200, "it leads")
+    wait_for(lambda: leader.get("sys/health").status == 200, "it leads")
 
     def enters(node_id: str) -> Server:
         server = group.server(node_id)

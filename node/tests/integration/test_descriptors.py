@@ -13,7 +13,7 @@ import pytest
 
 from tests.chaos.cluster import certificate
 from tests.integration.harness import Server
-from tests.polling import wait_for_server
+from tests.polling import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
@@ -26,7 +26,7 @@ def test_idle_connections_do_not_stop_a_server(tmp_path: Path) -> None:
         keys = server.post("sys/init", {"secret_shares": 1, "secret_threshold": 1}).json
         server.token = keys["root_token"]
         assert server.post("sys/unseal", {"key": keys["keys"][0]}).status == 200
-        wait_for_server(lambda: server.get("sys/health").status == 200, "the server is active")
+        wait_for(lambda: server.get("sys/health").status == 200, "the server is active")
         assert server.post("sys/mounts/kv1", {"type": "kv"}).status == 204
         with ExitStack() as open_ones:
             for _ in range(500):

@@ -29,7 +29,7 @@ from holdfast.state import files
 from holdfast.state.machine import State
 from tests.integration.harness import Answer, Server, ServerGroup
 from tests.integration.test_cluster import Writer, put, value_of
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -190,7 +190,7 @@ def test_full_disk_refuses_writes_and_recovers(
     server.kill()
     server.start()  # a full disk does not keep a server from starting
     cluster.unseal(server)
-    wait_for_server(lambda: server.get("sys/health").status == 200, "the server leads")
+    wait_for(lambda: server.get("sys/health").status == 200, "the server leads")
     read_all(server, [*acknowledged, "before", "after"])
     filler.unlink()
 
@@ -225,7 +225,7 @@ def test_deletions_go_on_where_a_full_disk_copies_on_write(tmp_path: Path, copyi
 
     def unseal() -> None:
         assert server.post("sys/unseal", {"key": keys["keys"][0]}).status == 200
-        wait_for_server(lambda: server.get("sys/health").status == 200, "the server is active")
+        wait_for(lambda: server.get("sys/health").status == 200, "the server is active")
 
     unseal()
     assert server.post("sys/mounts/kv1", {"type": "kv"}).status == 204

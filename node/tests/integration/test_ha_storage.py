@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.sharing import Group, enter, filled_by_one, judge_pauses, without_ha_storage
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.postgres import Postgres
 
 pytestmark = pytest.mark.slow
@@ -131,7 +131,7 @@ def test_of_bootstraps_at_once_one_forms_the_cluster(group: Group) -> None:
         formed = list(threads.map(lambda server: server.post("sys/storage/raft/bootstrap"), servers))
     assert sorted(answer.status for answer in formed) == [200, 500, 500], [answer.body for answer in formed]
     first = servers[[answer.status for answer in formed].index(200)]
-    wait_for_server(lambda: first.get("sys/health").status == 200, "it leads")
+    wait_for(lambda: first.get("sys/health").status == 200, "it leads")
     for voters, server in enumerate((server for server in servers if server is not first), 2):
         enter(server)
         group.wait_voters(voters)
@@ -160,7 +160,7 @@ def test_a_store_of_one_server_gets_a_cluster_by_bootstrap(group: Group) -> None
     assert (refused.status, "unable to fetch leadership entry" in refused.json["errors"][0]) == (500, True)
     formed = alone.post("sys/storage/raft/bootstrap")
     assert (formed.status, formed.body) == (200, b"")
-    wait_for_server(lambda: alone.get("sys/health").status == 200, "it leads")
+    wait_for(lambda: alone.get("sys/health").status == 200, "it leads")
     assert alone.get("one/a").data == {"v": 1}
     group.grow("n2")
     group.wait_voters(2)

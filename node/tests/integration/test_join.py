@@ -19,7 +19,7 @@ import pytest
 
 from tests.certificates import issue
 from tests.integration.harness import SOURCE, Server, ServerGroup
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 pytestmark = pytest.mark.slow
@@ -322,7 +322,7 @@ def test_leader_address_and_auto_join_together(
     group = cluster()
     first = group.add("n1")
     founded(group, first)
-    wait_for_server(lambda: first.get("sys/health").status == 200, "the first server leads")
+    wait_for(lambda: first.get("sys/health").status == 200, "the first server leads")
     names = tmp_path / "names"
     search = {"auto_join": f'provider=listed file="{names}" password=hunter2', "auto_join_scheme": "http"}
     dead = free_ports(1)[0]

@@ -11,7 +11,7 @@ import pytest
 
 from tests.integration.harness import ServerGroup
 from tests.modes import NIGHTLY
-from tests.polling import wait_for_server
+from tests.polling import wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.gate]
 
@@ -64,7 +64,7 @@ def test_large_policies_are_read_after_a_restart(make_cluster: Make) -> None:
     server.kill()
     server.start()
     cluster.unseal(server)
-    wait_for_server(lambda: server.get("sys/health").status == 200, "the server leads")
+    wait_for(lambda: server.get("sys/health").status == 200, "the server leads")
 
     def read(number: int) -> int:
         return server.get("secret/data/shared", token=tokens[number % len(tokens)]).status

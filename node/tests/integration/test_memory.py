@@ -20,7 +20,7 @@ from holdfast.seals.types import UNSEAL_KEYS_KEY, open_root_key
 from holdfast.state.records import decode_entries
 from holdfast.storage.inmem import InmemStorage
 from tests.integration.harness import Server, ServerGroup
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 
 pytestmark = [
     pytest.mark.root(reason="only root may read the memory of a server"),
@@ -81,7 +81,7 @@ def test_no_key_is_left_after_a_seal(make_cluster: Callable[[int], ServerGroup])
         server.stop()
         server.start()
         cluster.unseal(server)
-        wait_for_server(lambda: server.get("sys/health").status == 200, "it leads")
+        wait_for(lambda: server.get("sys/health").status == 200, "it leads")
 
 
 def test_a_server_cannot_be_dumped(make_cluster: Callable[[int], ServerGroup]) -> None:

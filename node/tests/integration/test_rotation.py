@@ -12,7 +12,7 @@ from cryptography import x509
 
 from tests.integration.harness import Server, ServerGroup
 from tests.integration.test_cluster import Writer, value_of
-from tests.polling import wait_for, wait_for_server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -96,7 +96,7 @@ def test_a_lost_authority_is_replaced(make_cluster: Make) -> None:
     server.token = cluster.token
     cluster.unseal(server)
     joiner = cluster.add("n2")
-    wait_for_server(lambda: server.get("sys/health").status == 200, "the server leads")
+    wait_for(lambda: server.get("sys/health").status == 200, "the server leads")
     joiner.post("sys/storage/raft/join", {"leader_api_addr": server.address})
     answers = [joiner.post("sys/unseal", {"key": key}) for key in cluster.keys[: cluster.threshold]]
     assert b"holdfast operator raft rotate-tls" in answers[-1].body

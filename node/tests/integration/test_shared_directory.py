@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.integration.sharing import Group, enter, filled_by_one, judge_pauses, without_ha_storage
-from tests.polling import wait_for_server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 
@@ -28,7 +28,7 @@ def test_three_servers_on_one_directory(group: Group, tmp_path: Path) -> None:
     refused = first.post("sys/storage/raft/join")
     assert (refused.status, "unable to fetch leadership entry" in refused.json["errors"][0]) == (500, True)
     assert first.post("sys/storage/raft/bootstrap").status == 200
-    wait_for_server(lambda: first.get("sys/health").status == 200, "it leads")
+    wait_for(lambda: first.get("sys/health").status == 200, "it leads")
     assert first.get("one/a").data == {"v": 1}
     group.mount()
 

@@ -19,7 +19,7 @@ from holdfast.consensus.replica import bootstrap
 from holdfast.consensus.transport import credentials
 from holdfast.consensus.types import Configuration, Member, Role
 from tests.integration.harness import SOURCE
-from tests.polling import ServerTimeout, wait_for, wait_for_server
+from tests.polling import wait_for
 from tests.ports import free_ports
 
 CLUSTER = "5a1f3b0c-raft-layer"
@@ -70,7 +70,7 @@ class Server:
         try:
             answer = self._answers.get(timeout=timeout)
         except queue.Empty:
-            raise ServerTimeout(f"{self.node_id} did not respond within {timeout} s") from None
+            raise AssertionError(f"{self.node_id} did not respond within {timeout} s") from None
         if answer is None:
             raise RuntimeError(f"{self.node_id} has ended: {self.fatal or 'no reason given'}")
         return answer.get("answer", answer)
@@ -151,7 +151,7 @@ class Cluster:
                         leaders[status["term"]] = server
             return leaders[max(leaders)] if leaders else None
 
-        return wait_for_server(newest_leader, "a server leads", timeout, interval=0.01)
+        return wait_for(newest_leader, "a server leads", timeout, interval=0.01)
 
     def agree(self, timeout: float = 120.0) -> None:
         """Wait until every server has applied everything."""

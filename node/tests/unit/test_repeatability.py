@@ -14,7 +14,6 @@ import uvloop
 
 from tests import ports
 from tests.integration import harness
-from tests.polling import ServerTimeout, wait_for, wait_for_server
 
 
 async def test_an_hour_passes_without_waiting_for_it() -> None:
@@ -50,19 +49,11 @@ def test_an_unused_port_is_not_handed_out_again() -> None:
     assert len(set(allocated)) == 180
 
 
-def test_only_a_late_server_is_a_server_timeout() -> None:
-    with pytest.raises(ServerTimeout):
-        wait_for_server(lambda: False, "it leads", 0)
-    with pytest.raises(AssertionError) as failure:
-        wait_for(lambda: False, "the value is right", 0)
-    assert failure.type is AssertionError
-
-
 def test_a_silent_server_is_a_timeout_unless_expected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(harness, "_RESPONSE_TIMEOUT_S", 0.05)
     server = harness.Server(tmp_path, "n1")
     assert server.get("sys/health").status == 0
     with socket.create_server(("127.0.0.1", server.api_port)):
         assert server.get("sys/health", timeout=0.05).status == 0
-        with pytest.raises(ServerTimeout):
+        with pytest.raises(AssertionError, match="n1 did not respond"):
             server.get("sys/health")

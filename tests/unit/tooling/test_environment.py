@@ -26,11 +26,12 @@ case "$*" in
   "-m venv .venv")
     mkdir -p .venv/bin && touch .venv/pyvenv.cfg
     for name in python python3; do ln -sf "{path}" .venv/bin/$name; done
-    ln -sf "$PWD/fake-pip" .venv/bin/pip ;;
+    for name in pip ruff lint-imports; do ln -sf "$PWD/fake-pip" .venv/bin/$name; done ;;
   *base_prefix*) echo "{path}" ;;
   *untested_python*) echo "checked the version" ;;
   *tools.local_make*) echo "callback: $ANSIBLE_STDOUT_CALLBACK."; exit ${{PLAYBOOK_STATUS:-0}} ;;
-  *tools.ci.run_targets*) exit ${{TEST_STATUS:-0}} ;;
+  *tools.ci.skips*) cat ;;
+  *pytest*) exit ${{TEST_STATUS:-0}} ;;
 esac
 """
 FAKE_PIP = """#!/bin/sh

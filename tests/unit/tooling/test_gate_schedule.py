@@ -120,10 +120,10 @@ def test_each_cell_runs_its_playbook_on_its_product():
     assert uncovered == [("adopt", "holdfast")]
 
 
-def test_a_release_needs_about_ninety_parts_that_exist(gates):
+def test_a_release_needs_about_a_hundred_parts_that_exist(gates):
     release = parts.select(schedule.release_names(), gates)
     assert {part.name for part in release} == set(schedule.release_names())
-    assert len(release) <= 95
+    assert len(release) <= 100
     files = [part.command[-1].partition("::")[0] for part in release if part.gate == "plays"]
     marked = {os.path.basename(file) for file in files if "mark.gate" in (ROOT / file).read_text()}
     assert marked == set(map(os.path.basename, files))

@@ -84,9 +84,9 @@ def test_nothing_to_stop_needs_no_tools(tmp_path: pathlib.Path) -> None:
     ("change", "output"),
     [
         ("true", "No file has changed. make test runs all fast tests."),
-        ("touch new", "collection-fast"),
-        ("rm node/old", "node-fast"),
-        ("git mv node/old moved", "collection-fast node-fast"),
+        ("touch new", "test-collection-fast"),
+        ("rm node/old", "test-node-fast"),
+        ("git mv node/old moved", "test-collection-fast test-node-fast"),
     ],
 )
 def test_quick_tests_the_side_that_has_changed(tmp_path: pathlib.Path, change: str, output: str) -> None:
@@ -95,7 +95,7 @@ def test_quick_tests_the_side_that_has_changed(tmp_path: pathlib.Path, change: s
         mkdir node; echo text | tee node/old > node/other
         git init -q; git add .; git -c user.name=a -c user.email=a@example.com commit -qm first
         {change}
-        make --old-file=venv quick PARTS=echo
+        make --old-file=venv quick SUBMAKE=echo
     """
     environment = {"PATH": os.environ["PATH"]}
     assert subprocess.check_output(["sh", "-ec", script], cwd=tmp_path, env=environment, text=True).strip() == output
