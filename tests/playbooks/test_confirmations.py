@@ -131,3 +131,13 @@ def test_the_result_file_names_the_findings_and_the_next_commands(inventory, tmp
     assert "quorum_lost" in [finding["rule"] for finding in result["findings"]]
     assert all(step["command"] in text for step in result["next"])
     assert "planted" not in content
+
+
+@pytest.mark.parametrize("option", ["holdfast_group=none", "holdfast_group=holdfast"])
+def test_the_result_replaces_no_other_file(inventory, tmp_path, option):
+    keys = tmp_path / "init.json"
+    keys.write_text('{"keys": ["00"]}')
+    status, text = play("status", *inventory, "-e", option, "-e", "holdfast_report_file=init.json", home=tmp_path)
+    assert status != 0
+    assert keys.read_text() == '{"keys": ["00"]}'
+    assert option == "holdfast_group=none" or "which is not the result of a run" in text

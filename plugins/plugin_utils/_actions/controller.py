@@ -14,6 +14,7 @@ import sys
 import typing as t
 
 from ansible.errors import AnsibleUndefinedVariable
+from ansible.module_utils.common.warnings import warn
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
@@ -23,6 +24,7 @@ from ...module_utils._base.errors import RaftError
 from ...module_utils._cluster import client_variables
 from .._ansible import internals
 from .._ansible.forked import fork_modules
+from .._ansible.task_warnings import with_warnings
 from .._ansible.vault_files import serve_cipher, use_passwords
 from .._plan.connection import Connection, Target
 from .._plan.inventory.paths import export_persistent_paths
@@ -75,11 +77,14 @@ class Action(ActionBase):  # type: ignore[misc]
 
     def run(self, tmp: str | None = None, task_vars: Values | None = None) -> Values:
         result: Values = super().run(tmp, task_vars)
+        return with_warnings(lambda: {**result, **self._outcome(task_vars or {})})
+
+    def _outcome(self, task_vars: Values) -> Values:
         try:
-            return {**result, **self._run(task_vars or {})}
+            return self._run(task_vars)
         except RaftError as exc:
             failed_with = [*exc.symptoms, *symptoms.of_connections(exc)]
-            return {**result, "failed": True, "msg": str(exc), **symptoms.as_result(failed_with)}
+            return {"failed": True, "msg": str(exc), **symptoms.as_result(failed_with)}
 
     @abc.abstractmethod
     def _run(self, task_vars: Values) -> Values:
@@ -190,7 +195,7 @@ def run_for_step(action: ActionBase, values: Values, target: Target, tolerate: b
     if isinstance(target, str):
         return run_module(action, values, target, tolerate, **options)
     with _surroundings_of_a_module(action):
-        return Connection.of(options, bool(action._task.check_mode), action._display.warning).call(target)
+        return Connection.of(options, bool(action._task.check_mode), warn).call(target)
 
 
 @contextlib.contextmanager

@@ -121,5 +121,6 @@ class Plan(t.TypedDict, total=False):
 
 def kept(plan: PlanT) -> PlanT:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
-    dropped = ("made", "warnings", "changed", "failed", "deprecations", "exception", "ansible_facts", "begun")
+    of_ansible = ("warnings", "changed", "failed", "deprecations", "exception", "ansible_facts")
+    dropped = ("made", "begun", "shown_warnings", *of_ansible)
     return t.cast(PlanT, {name: value for name, value in plan.items() if name not in dropped})

@@ -9,6 +9,7 @@ from __future__ import annotations
 import dataclasses
 import json
 import os
+import pathlib
 import typing as t
 
 from ...module_utils._base import durable
@@ -57,8 +58,21 @@ class RunResult:
         if os.path.exists(path) and not os.path.isfile(path):
             raise RaftError(f"{VARIABLE} must name a regular file, which {path} is not")
         with os_error_as(RaftError, f"{VARIABLE} cannot be written"):
+            if _is_another_file(path):
+                raise RaftError(f"{VARIABLE} names {path}, which is not the result of a run. Name another file")
             durable.make_public_directories(os.path.dirname(path))
             durable.write_note(path, json.dumps(dataclasses.asdict(self), indent=2) + "\n", mode=0o644)
+
+
+def _is_another_file(path: str) -> bool:
+    """Return whether a file has other content than a result, such as keys or an inventory."""
+    if not os.path.exists(path) or not os.path.getsize(path):
+        return False
+    try:
+        content = json.loads(pathlib.Path(path).read_bytes())
+    except ValueError:
+        return True
+    return not (isinstance(content, dict) and "failed" in content)
 
 
 # Ansible's main process has loaded the callback that collects the result. The workers inherit this.

@@ -16,6 +16,7 @@ from ansible.plugins.callback import CallbackBase
 from ...module_utils._base.ephemeral import is_in_repository
 from ...module_utils._base.errors import RaftError
 from .._ansible.task_results import Result, error_of, is_action, is_ours, message_lines, name_of
+from .._ansible.task_warnings import SHOWN_WARNINGS
 from .._plan import home_files, result_file
 from .._plan.result_file import Fields, Reported, RunResult
 
@@ -72,6 +73,8 @@ class Collector(CallbackBase):  # type: ignore[misc]
         for name, value in stats.custom.get("_run", {}).items():
             if name.startswith(STATISTICS):
                 self._run.results[name.removeprefix(STATISTICS)] = value
+        if self._run.check_mode:
+            self._run.results.pop("snapshot", None)  # It was not saved.
         self._run.files = [path for home in self._homes.values() for path in home.changed_files()]
         for line in home_files.describe(self._run.files):
             self._display.display(line, stderr=True)  # Another callback may write JSON to the standard output.
@@ -89,7 +92,7 @@ class Collector(CallbackBase):  # type: ignore[misc]
         if not self._is_our_play:
             return
         values = result.values
-        warnings = list(result.warnings)
+        warnings = [*result.warnings, *values.get(SHOWN_WARNINGS, ())]
         if is_action(result.task, "debug"):
             lines = [line for item in result.items for line in message_lines(item)]
             warnings += [line.removeprefix(WARNING) for line in lines if line.startswith(WARNING)]

@@ -11,7 +11,9 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status import reading
+from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import controller
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import run_for_step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import task_warnings, versions
 
 TOKEN = "planted-token"
 
@@ -45,16 +47,34 @@ def test_a_proxy_in_the_tasks_environment_is_used_only_on_request(lab, tmp_path)
 
 @pytest.mark.parametrize("error", [RaftError, OSError, ValueError])
 @pytest.mark.parametrize("source", ["token", "token_file"])
-def test_errors_and_warnings_are_masked(tmp_path, error, source):
+def test_errors_and_warnings_are_masked(tmp_path, monkeypatch, error, source):
     def fail(caller):
         token = module_base.settings_of(caller).token
         caller.warn(f"a doubt about {token}")
         raise error(f"the server quotes {token}")
 
+    warnings = []
+    monkeypatch.setattr(controller, "warn", warnings.append)
     (tmp_path / "token").write_text(TOKEN)
     action = action_with(tmp_path)
     options = {"token": TOKEN} if source == "token" else {"token_file": str(tmp_path / "token")}
     with pytest.raises(RaftError, match=r"the server quotes \*{8}") as caught:
         run_for_step(action, {}, fail, url=["https://127.0.0.1:1"], **options)
     assert (TOKEN in str(caught.value), caught.value.__context__) == (False, None)
-    action._display.warning.assert_called_once_with("a doubt about ********")
+    assert warnings == ["a doubt about ********"]
+
+
+def test_an_old_ansible_gets_the_warnings_of_a_function_in_the_result(monkeypatch):
+    class Step(controller.Action):
+        def _run(self, task_vars):
+            collected.append("a check was overridden")
+            task_warnings.show_warning("two voters")
+            raise RaftError("refused")
+
+    collected = ["of an earlier task"]
+    monkeypatch.setattr(versions, "CORE", (2, 18))
+    monkeypatch.setattr(task_warnings, "get_warning_messages", lambda: tuple(collected))
+    monkeypatch.setattr(controller.ActionBase, "run", lambda *_arguments: {})
+    result = Step.__new__(Step).run()
+    assert result["msg"] == "refused"
+    assert (result["warnings"], result["shown_warnings"]) == (["a check was overridden"], ["two voters"])

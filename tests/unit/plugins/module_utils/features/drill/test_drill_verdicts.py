@@ -145,7 +145,7 @@ def test_the_sandbox_gets_the_files_and_its_findings_are_reported(drill):
     assert report.lines()[-3:] == [
         "read: secrets 3",
         "upgrade: OpenBao 2.7.0 reads the same secrets",
-        "warning: the namespace team/ has a seal of its own, and was not read",
+        "WARNING: the namespace team/ has a seal of its own, and was not read",
     ]
 
 
