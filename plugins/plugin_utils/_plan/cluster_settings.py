@@ -14,6 +14,7 @@ from ansible.errors import AnsibleError
 
 from ...module_utils._base.errors import NothingChanged
 from ...module_utils._base.text import grouped
+from .inventory.hosts import evaluate
 from .inventory.references import used_names
 from .inventory.values import absolute, flag, names
 from .inventory.variables import CLUSTER_ROLE_SETTINGS, SETTINGS, Scope, Setting
@@ -85,7 +86,13 @@ def _advice(inputs: RunInputs) -> str:
 def _differs(inputs: RunInputs, host: str, name: str, setting: Setting) -> bool:
     """Return whether a host has another value than the run's first host."""
     hosts = (inputs.play_hosts[0], host)
-    first_value, value = (_comparable(inputs.settings_of(other).get(name), setting) for other in hosts)
+    if name != "holdfast_config":
+        settings = [inputs.settings_of(other) for other in hosts]
+    elif all(map(inputs.shares_config, hosts)):
+        return False
+    else:
+        settings = [evaluate(inputs.hostvars[other], [name]) for other in hosts]
+    first_value, value = (_comparable(values.get(name), setting) for values in settings)
     if first_value == value:
         return False
     # One template can give a new value each time, such as a token from a login or a name with the time.

@@ -59,6 +59,7 @@ class RunInputs:
     as_written: t.Callable[[str], Variables] = lambda _host: {}
     import_names: t.Collection[str] = ()
     is_from_inventory: t.Callable[[str], bool] = lambda _name: False
+    shares_config: t.Callable[[str], bool] = lambda _host: False  # See `TaskVariables.shares_config`.
     unseen_settings: t.Callable[[RunInputs], str] = lambda _inputs: ""  # Describes those that an import does not get.
     warn: t.Callable[[str], None] = lambda _text: None  # Prints at once, so that the text also comes before an error.
     _settings: dict[str, Variables] = dataclasses.field(default_factory=dict, init=False, repr=False)

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import dataclasses
+import functools
 import os
 import typing as t
 
@@ -17,13 +18,14 @@ from ansible.utils.vars import load_extra_vars
 from ...module_utils._base.errors import RaftError
 from .inventory.extra_vars import refusal, refusal_of
 from .inventory.invocation import read_invocation
-from .inventory.templates import check_templates
+from .inventory.templates import check_templates, referenced_names
 from .inventory.unknown import foreign_variable_warnings, host_errors, unused_option_errors
 from .inventory.unseen import UnseenVariables, import_warnings
 from .inventory.values import Variables
 from .repeated import in_option
 from .run_inputs import RunInputs
 
+CONFIG = "holdfast_config"
 NEVER_BLOCKED = ("status", "unseal", "seal", "snapshot")  # A cluster may need them at once.
 
 
@@ -68,7 +70,27 @@ class TaskVariables:
         for host, variables in self._of_hosts(inputs.play_hosts):
             for warning in foreign_variable_warnings(variables):
                 self.warn(warning)
-            check_templates(self.templar, host, variables, names)
+            is_repetition = host != self.values["inventory_hostname"] and self.shares_config(host)
+            check_templates(self.templar, host, variables, set(names) - {CONFIG} if is_repetition else names)
+
+    def shares_config(self, host: str) -> bool:
+        """Return whether a host has the same definitions of holdfast_config and all that it uses as the task's host.
+
+        One evaluation, which takes long for a large configuration, then stands for both hosts.
+        """
+        own, other = (self.values["hostvars"].raw_get(name) for name in (self.values["inventory_hostname"], host))
+        return all(_is_same(own.get(name), other.get(name)) for name in self._config_names)
+
+    @functools.cached_property
+    def _config_names(self) -> set[str]:
+        """Return the names of holdfast_config and the variables that it uses, directly or through others."""
+        names = {CONFIG}
+        pending = [CONFIG]
+        while pending:
+            new_names = referenced_names(self.values.get(pending.pop())) - names
+            names |= new_names
+            pending += new_names
+        return names
 
     def is_from_inventory(self, name: str) -> bool:
         """Return whether a variable is set, but neither with `-e` nor in the import of the playbook."""
@@ -100,3 +122,8 @@ class TaskVariables:
         of_play = {name: value for name, value in self.values.items() if name not in of_first_host}
         for host in hosts:
             yield host, self.values if host == first_host else {**of_play, **hostvars.raw_get(host)}
+
+
+def _is_same(value: t.Any, other: t.Any) -> bool:
+    """Return whether two untemplated values are certainly equal. Comparing encrypted ones would decrypt them."""
+    return value is other or (type(value) is str and type(other) is str and value == other)

@@ -24,6 +24,8 @@ from .unknown import misspelling_errors
 from .values import Variables, flag, names
 from .variables import ROLE_ONLY, role_only_errors, variable_errors
 
+# These are too large to evaluate for each host, and no host's check needs their values.
+LARGE = ("holdfast_config", "holdfast_plan")
 # Characters that the server refuses in a node ID.
 _CONTROL_CHARACTERS = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 
@@ -143,14 +145,18 @@ def are_on_several_machines(servers: t.Sequence[tuple[Member, Variables]]) -> bo
 
 
 def evaluate_settings(values: Variables) -> dict[str, t.Any]:
-    """Return those of a host's holdfast_ variables that can be evaluated. This runs their lookups."""
+    """Return those of a host's holdfast_ variables that can be evaluated, except the large ones."""
+    return evaluate(values, [name for name in values if str(name).startswith("holdfast_") and name not in LARGE])
+
+
+def evaluate(values: Variables, names: t.Iterable[str]) -> dict[str, t.Any]:
+    """Return those of the named variables that can be evaluated. This runs their lookups."""
     settings = {}
-    for name in values:
-        if str(name).startswith("holdfast_") and name != "holdfast_plan":  # The plan is large and needs no check.
-            with contextlib.suppress(AnsibleError):  # The template cannot be evaluated yet.
-                value = values.get(name)
-                if not isinstance(value, Undefined):
-                    settings[name] = value
+    for name in names:
+        with contextlib.suppress(AnsibleError):  # The template cannot be evaluated yet.
+            value = values.get(name)
+            if not isinstance(value, Undefined):
+                settings[name] = value
     return settings
 
 

@@ -58,7 +58,7 @@ def referenced_names(value: t.Any) -> set[str]:
     """Return the names of the variables that the templates in a value use."""
     if not isinstance(value, str):
         return {name for _label, part in _parts(value) for name in referenced_names(part)}
-    if "{" not in value:
+    if "{{" not in value and "{%" not in value:
         return set()
     try:
         return {node.name for node in jinja2.Environment().parse(str(value)).find_all(jinja2.nodes.Name)}

@@ -4,12 +4,14 @@
 from __future__ import annotations
 
 import dataclasses
+import types
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import cluster_settings
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     Servers,
@@ -111,3 +113,30 @@ def test_the_comparison_evaluates_nothing_again():
     hosts = {"n1": Counting(holdfast_token="one"), "n2": {"holdfast_token": "one"}}
     run_step(run_inputs(hosts=hosts), "read", {}, Servers())
     assert reads.count("holdfast_token") == 1
+
+
+def test_a_shared_configuration_is_not_evaluated_for_each_host():
+    class Refusing(dict):
+        def get(self, name, default=None):
+            assert name != "holdfast_config"
+            return super().get(name, default)
+
+    run = run_inputs(hosts={"n1": {"holdfast_config": []}, "n2": Refusing(holdfast_config=[])})
+    run_step(dataclasses.replace(run, shares_config=lambda _host: True), "read", {}, Servers())
+
+
+@pytest.mark.parametrize(
+    ("own_variables", "shares"),
+    [
+        ({}, True),
+        ({"unused": "b"}, True),
+        ({"holdfast_config": [{"path": "other"}]}, False),
+        ({"mount": "other"}, False),
+        ({"team": "b"}, False),
+    ],
+)
+def test_a_host_shares_the_configuration_only_with_all_that_it_uses(own_variables, shares):
+    group = {"holdfast_config": [{"path": "sys/mounts/{{ mount }}"}], "mount": "kv-{{ team }}", "team": "a"}
+    hostvars = types.SimpleNamespace(raw_get={"n1": group, "n2": {**group, **own_variables}}.get)
+    variables = TaskVariables({**group, "inventory_hostname": "n1", "hostvars": hostvars}, {}, None, None, print)
+    assert variables.shares_config("n2") is shares
