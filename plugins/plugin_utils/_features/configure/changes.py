@@ -15,7 +15,7 @@ from ..._plan.run_inputs import RunInputs
 
 
 def of_configure(inputs: RunInputs, _plan: Plan) -> t.Iterator[Change]:
-    if has_changed(inputs, "_hf_configured"):
+    if result_of(inputs, "_hf_configured").get("changed"):  # It is large, so only one host's copy is read.
         yield Change("applied holdfast_config")
 
 
