@@ -1,3 +1,4 @@
 ---
 minor_changes:
   - playbooks - A ``build`` that changes nothing is faster. ``--list-tasks`` shows a restart as one task.
+  - playbooks - A ``holdfast_config`` that all hosts share is evaluated once, not for each host.
