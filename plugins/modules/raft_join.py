@@ -309,9 +309,9 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import KeyStoreError, RaftError
 from ..module_utils._base.masking import MaskingModule
-from ..module_utils._cluster import forecasting, module_base
+from ..module_utils._cluster import admission, forecasting, module_base
 from ..module_utils._cluster.election import no_leader_warning
-from ..module_utils._cluster.raft import admission, join_failures, join_request
+from ..module_utils._cluster.raft import join_failures, join_request
 from ..module_utils._cluster.raft.auto_join import secrets_in
 from ..module_utils._cluster.raft.join import Join, Observation
 from ..module_utils._cluster.raft.join_status import read_join_status

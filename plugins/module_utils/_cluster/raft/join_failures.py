@@ -14,11 +14,11 @@ from ..._base.errors import ApiError, RaftError, TimedOut
 from ..._base.products import HOLDFAST
 from ..._base.symptoms import STAYS_SEALED
 from ..._base.waiter import Waiter
+from .. import admission
 from ..models import Node
 from ..seal.unseal import NoData
 from ..session import ELECTION_TIMEOUT_S, read_nodes, try_node
 from ..workers import impatient
-from . import admission
 from .join import Join, NoLeaderInStorage, Observation
 from .join_status import JoinStatus, read_join_status
 

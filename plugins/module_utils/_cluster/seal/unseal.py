@@ -14,8 +14,8 @@ from ..._base.products import HOLDFAST
 from ..._base.symptoms import SERVER_FAULT, STAYS_SEALED
 from ..._base.waiter import Waiter
 from ..._http.client import Client
+from .. import admission
 from ..models import Node
-from ..raft import admission
 from ..session import check_not_removed, read_node
 from ..workers import within
 from .key_parser import share_bytes

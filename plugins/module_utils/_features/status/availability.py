@@ -12,7 +12,7 @@ import typing as t
 from ..._base import server_texts
 from ..._base.products import KINDS
 from ..._base.text import utc_time
-from ..._cluster.raft import admission
+from ..._cluster import admission
 from ..._host.log import EXIT_LINES, MAX_QUOTE
 from ..._http.proxy import connect
 from . import certificate_names, remedies

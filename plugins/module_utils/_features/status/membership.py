@@ -11,8 +11,8 @@ import typing as t
 from ..._base import server_texts
 from ..._base.address import endpoint
 from ..._base.products import HOLDFAST, OPENBAO
+from ..._cluster import admission
 from ..._cluster.models import ClusterView, Server
-from ..._cluster.raft import admission
 from ..._cluster.raft.mixed_versions import follows_without_heartbeats
 from ..._host.log import names_address
 from . import connections, remedies

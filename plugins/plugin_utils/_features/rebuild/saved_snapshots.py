@@ -11,6 +11,7 @@ import time
 import typing as t
 
 from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.text import assignment
 from ....module_utils._cluster.backup import choice, names
 from ....module_utils._cluster.backup.names import SnapshotName
 from ..._plan import validation
@@ -57,7 +58,8 @@ def check_none_is_newer(inputs: RunInputs, chosen_path: str) -> None:
     if newer:
         raise RaftError(
             f"The target of the schedule has {chosen.file}, and this controller has the newer {newer[-1]}. Nothing was "
-            f"changed. Set holdfast_snapshot_file={directory}/{newer[-1]}, or holdfast_restore_from={chosen.file}"
+            f"changed. Set {assignment('snapshot_file', f'{directory}/{newer[-1]}')}, or "
+            f"{assignment('restore_from', chosen.file)}"
         )
 
 

@@ -9,8 +9,8 @@ An empty server does not tell its cluster address, so neither fault can be fores
 
 from __future__ import annotations
 
-from ..._base.address import is_same_address
-from ..models import ClusterView, Node, Server
+from .._base.address import is_same_address
+from .models import ClusterView, Node, Server
 
 START_EMPTY = "stop it, move its data directory away, start it, and let it join again"
 MISSING_DATA_REMEDY = (
