@@ -16,6 +16,7 @@ def main() -> None:
     use_utf8()
     status = run(sys.argv[1:])
     flush_log()
+    gc.freeze()  # Python would otherwise search all objects for cycles when it exits.
     sys.exit(status)
 
 

@@ -16,7 +16,7 @@ import click
 import urllib3
 
 from holdfast import durations, pem
-from holdfast.cli import curl, local_server, text_files
+from holdfast.cli import curl, text_files
 from holdfast.cli.proxy import proxy_for
 from holdfast.logical import numbers
 from holdfast.remote.incomplete import INCOMPLETE, ends_in_headers, is_malformed
@@ -123,6 +123,8 @@ class Settings:
         }
         values |= {name: value for name, value in given.items() if value not in (None, "", False)}
         if not values["address"]:
+            from holdfast.cli import local_server  # Only this case needs the parser of HCL.
+
             own = local_server.settings()
             values["address"] = own.get("address", _DEFAULT_ADDRESS)
             if not (values["ca_cert"] or values["ca_path"]):
