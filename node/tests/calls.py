@@ -94,12 +94,20 @@ def http_request(method: str, path: str, token: str, body: Any = None) -> bytes:
 async def _count(node: Node, token: str, patch: pytest.MonkeyPatch) -> dict[str, int]:
     clients = Clients(node)
     await clients.ask([http_request("POST", "sys/mounts/kv1", token, {"type": "kv"})])
-    kinds = {
-        "kv1 write": ("POST", "kv1/", {"v": _VALUE}),
-        "kv1 read": ("GET", "kv1/", None),
-        "kv2 write": ("POST", "secret/data/", {"data": {"v": _VALUE}}),
-        "kv2 read": ("GET", "secret/data/", None),
-        _AUDITED: ("GET", "secret/data/", None),
+    login = {"role_id": "app", "secret_id": "secret"}
+    for path, settings in (
+        ("sys/auth/approle", {"type": "approle"}),
+        ("auth/approle/role/app", {"role_id": "app", "token_type": "batch"}),
+        ("auth/approle/role/app/custom-secret-id", {"secret_id": "secret"}),
+    ):
+        await clients.ask([http_request("POST", path, token, settings)])
+    kinds: dict[str, tuple[str, str, Any]] = {
+        "kv1 write": ("POST", "kv1/{}", {"v": _VALUE}),
+        "kv1 read": ("GET", "kv1/{}", None),
+        "kv2 write": ("POST", "secret/data/{}", {"data": {"v": _VALUE}}),
+        "kv2 read": ("GET", "secret/data/{}", None),
+        "login with a batch token": ("POST", "auth/approle/login", login),
+        _AUDITED: ("GET", "secret/data/{}", None),
     }
     patch.setattr(driver, "TICK", 60.0)  # keep periodic work out of the count
     found = {}
@@ -107,7 +115,7 @@ async def _count(node: Node, token: str, patch: pytest.MonkeyPatch) -> dict[str,
         if name == _AUDITED:
             device = {"type": "file", "options": {"file_path": "discard"}}
             await clients.ask([http_request("POST", "sys/audit/file", token, device)])
-        requests = [http_request(method, f"{path}{number}", token, body) for number in range(_CLIENTS)]
+        requests = [http_request(method, path.format(number), token, body) for number in range(_CLIENTS)]
         calls = 0
 
         def seen(_frame: Any, event: str, _argument: Any) -> None:

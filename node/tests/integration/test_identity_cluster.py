@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests that every server of a real cluster uses the current entities and groups."""
+"""Tests that every server of a real cluster uses the current entities, groups and AppRole roles."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ import uuid
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -77,6 +78,74 @@ def test_a_change_of_groups_counts_at_once_on_every_server(make_cluster: Callabl
     leader = cluster.leader()
     set_member(True)
     wait_for(lambda: statuses() == [200] * 3, "every server to serve reads again")
+
+
+def test_a_login_sees_each_change_at_once_on_every_server(make_cluster: Callable[[int], ServerGroup]) -> None:
+    cluster = make_cluster(3)
+    role = "auth/approle/role/app"
+
+    def change(method: str, path: str, body: Any = None) -> None:
+        assert cluster.leader().request(method, path, body).status < 300
+
+    def create_role() -> None:
+        change("POST", role, {"role_id": "id", "token_type": "batch", "token_policies": "first"})
+        change("POST", f"{role}/custom-secret-id", {"secret_id": "secret"})
+
+    def logins(key: str = "policies", role_id: str = "id") -> list[Any]:
+        """Log in twice at each server, which also fills the caches. Return a field or the status of each login."""
+        body = {"role_id": role_id, "secret_id": "secret"}
+        responses = [server.post("auth/approle/login", body, token="") for server in cluster.running() * 2]
+        return [response.json["auth"].get(key) if response.status == 200 else response.status for response in responses]
+
+    def restore(snapshot: bytes, key: str, expected: Any) -> None:
+        assert cluster.leader().post("sys/storage/raft/snapshot", snapshot).status == 204
+
+        def all_serve() -> bool:
+            served = [result for result in logins(key) if result != 503]
+            assert served == [expected] * len(served), "a login used the state from before the restore"
+            return len(served) == 6
+
+        wait_for(all_serve, "every server to load the snapshot")
+
+    change("POST", "sys/auth/approle", {"type": "approle"})
+    without_role = cluster.leader().get("sys/storage/raft/snapshot").body
+    create_role()
+    wait_for(lambda: logins() == [["default", "first"]] * 6, "every server to serve logins")
+    (entity_id,) = set(logins("entity_id"))
+    entity = f"identity/entity/id/{entity_id}"
+    with_role = cluster.leader().get("sys/storage/raft/snapshot").body
+
+    change("POST", role, {"token_policies": "second"})
+    assert logins() == [["default", "second"]] * 6
+    restore(with_role, "policies", ["default", "first"])
+
+    change("POST", entity, {"policies": ["own"]})
+    assert logins("identity_policies") == [["own"]] * 6
+    change("POST", entity, {"disabled": True})
+    assert logins() == [403] * 6
+    change("POST", entity, {"disabled": False})
+    (alias,) = cluster.leader().get(entity).data["aliases"]
+    other_id = cluster.leader().post("identity/entity", {"name": "other"}).data["id"]
+    change("POST", f"identity/entity-alias/id/{alias['id']}", {"canonical_id": other_id})
+    assert logins("entity_id") == [other_id] * 6
+    change("DELETE", f"identity/entity/id/{other_id}")
+    (new_id,) = set(logins("entity_id"))
+    assert new_id not in (entity_id, other_id, 400, 403)
+    restore(with_role, "entity_id", entity_id)
+
+    change("POST", f"{role}/role-id", {"role_id": "new"})
+    assert logins() == [400] * 6
+    assert logins(role_id="new") == [["default", "first"]] * 6
+    change("DELETE", role)
+    assert logins(role_id="new") == [400] * 6
+    create_role()
+    assert logins() == [["default", "first"]] * 6
+    restore(without_role, "policies", 400)
+
+    restore(with_role, "policies", ["default", "first"])
+    change("POST", "sys/auth/approle/tune", {"user_lockout_config": {"lockout_disable": True}})
+    change("POST", f"{role}/secret-id/destroy", {"secret_id": "secret"})
+    assert logins() == [400] * 6
 
 
 def first_logins_make_one_entity_each(cluster: ServerGroup) -> None:

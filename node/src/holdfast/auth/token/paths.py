@@ -185,7 +185,7 @@ class TokenPaths(BackendType):
         if alias := fields.string(data, "entity_alias"):
             entry.entity_id = await self._identities.log_in(self._accessor, alias, None, ())
         if is_batch:
-            entry, lost_limits = batch.without_stored_state(entry)
+            lost_limits = batch.drop_stored_state(entry)
             warnings += lost_limits
             entry.accessor = ""
             entry.internal_meta = None if orphan else {"parent_accessor": caller.entry.accessor}
