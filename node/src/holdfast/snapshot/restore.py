@@ -7,6 +7,7 @@ The manual has the details (develop/architecture.md: restores).
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import os
 import threading
@@ -145,8 +146,14 @@ class Restorer:
 
         A worker thread processes one batch while the next one arrives.
         """
-        sink = await asyncio.to_thread(_Sink, path, self._required, self.snapshots)
         loop = asyncio.get_running_loop()
+        creating = loop.run_in_executor(None, _Sink, path, self._required, self.snapshots)
+        try:
+            sink = await asyncio.shield(creating)
+        except asyncio.CancelledError:  # The thread goes on, and its file can be deleted only once it exists.
+            with contextlib.suppress(StorageError):
+                (await creating).close()
+            raise
         feeding = loop.run_in_executor(None, sink.feed, ())
         try:
             batch: list[bytes] = []

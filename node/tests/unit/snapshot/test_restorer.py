@@ -8,6 +8,7 @@ import gzip
 import io
 import os
 import random
+import threading
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 from types import SimpleNamespace
@@ -16,6 +17,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from holdfast.snapshot import restore as restore_module
 from holdfast.snapshot.archive import SnapshotError
 from holdfast.snapshot.restore import Restorer
 from holdfast.state.records import decode_entries
@@ -117,6 +119,30 @@ async def test_a_restore_fails_with_a_reason_after_a_disconnect_during_upload(
     assert list((tmp_path / "spool").iterdir()) == []
     snapshots.gate.set()
     assert await restorer.restore(whole(data), True) == 99
+
+
+async def test_a_disconnect_before_the_spool_file_exists_leaves_none(
+    restorer: Restorer, data: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    began, may_go_on, created = threading.Event(), threading.Event(), threading.Event()
+    make_sink = restore_module._Sink
+
+    def slow_sink(*arguments: object) -> object:
+        began.set()
+        may_go_on.wait()
+        sink = make_sink(*arguments)
+        created.set()
+        return sink
+
+    monkeypatch.setattr(restore_module, "_Sink", slow_sink)
+    asking = asyncio.create_task(restorer.restore(endless(data[:50]), True))
+    await asyncio.to_thread(began.wait)
+    asking.cancel()
+    await asyncio.wait({asking}, timeout=0.1)
+    may_go_on.set()
+    await asyncio.to_thread(created.wait)
+    await asyncio.wait({asking})
+    assert list((tmp_path / "spool").iterdir()) == []
 
 
 def packed(archive: bytes) -> bytes:
