@@ -19,6 +19,7 @@ from playwright.sync_api import Browser, Page, expect, sync_playwright
 WAIT_MS = 60_000
 # Chromium can resolve no name but loopback, so nothing that it does leaves this machine.
 _OFFLINE = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost"
+AT_TLS_STANDBY = bool(os.environ.get("HOLDFAST_TLS_STANDBY"))
 
 
 @contextlib.contextmanager
@@ -40,7 +41,8 @@ def chromium() -> Iterator[Browser]:
 @contextlib.contextmanager
 def tab(browser: Browser, **options: Any) -> Iterator[Page]:
     """Open a tab of a new user."""
-    context = browser.new_context(permissions=["clipboard-read", "clipboard-write"], **options)
+    permissions = ["clipboard-read", "clipboard-write"]
+    context = browser.new_context(permissions=permissions, ignore_https_errors=AT_TLS_STANDBY, **options)
     context.set_default_timeout(WAIT_MS)
     page = context.new_page()
     errors: list[str] = []

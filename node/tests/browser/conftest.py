@@ -8,7 +8,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Browser, Page
 
-from tests.browser.chromium import chromium, tab
+from tests.browser.chromium import AT_TLS_STANDBY, chromium, tab
 from tests.browser.servers import cluster_with_ui
 from tests.integration.harness import Server
 
@@ -28,5 +28,6 @@ def page(browser: Browser) -> Iterator[Page]:
 
 @pytest.fixture(scope="module")
 def server(browser: Browser, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
-    with cluster_with_ui(tmp_path_factory.mktemp("ui"), 1) as cluster:
-        yield cluster.leader()
+    with cluster_with_ui(tmp_path_factory.mktemp("ui"), 2 if AT_TLS_STANDBY else 1) as cluster:
+        leader = cluster.leader()
+        yield next((one for one in cluster.running() if one is not leader), leader)

@@ -10,14 +10,16 @@ from typing import Any
 
 from playwright.sync_api import Page, expect
 
-from tests.browser.chromium import press
+from tests.browser.chromium import AT_TLS_STANDBY, press
+from tests.certificates import issue
 from tests.integration.harness import Server, ServerGroup
 
 
 @contextlib.contextmanager
 def cluster_with_ui(folder: Path, size: int) -> Iterator[ServerGroup]:
     """Run a cluster with KV version 2 at secret/, version 1 at plain/, and userpass."""
-    cluster = ServerGroup(folder, settings={"ui": True})
+    issued = issue(folder, "api", ca=True, hosts=["127.0.0.1"]) if AT_TLS_STANDBY else None
+    cluster = ServerGroup(folder, (issued.cert, issued.key) if issued else None, settings={"ui": True})
     try:
         cluster.build(size).mount()
         write(cluster.leader(), "sys/mounts/plain", type="kv")

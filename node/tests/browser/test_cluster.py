@@ -3,6 +3,8 @@
 
 from __future__ import annotations
 
+import base64
+import json
 from pathlib import Path
 from typing import Any
 
@@ -47,12 +49,19 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
         unseal_in_another_tab(page, cluster, victim)
         expect(main).to_contain_text("all members are healthy")
 
-        victim.kill()
         leader.kill()
+        cells = page.get_by_role("row").filter(has_text=leader.node_id).get_by_role("cell")
+        expect(cells.nth(3)).to_have_text("Unknown")
+        expect(cells.nth(4)).to_have_text("Unknown")
+
+        victim.kill()
         expect(main).to_contain_text("The cluster has no leader, so it serves no requests")
         newcomer = page.context.new_page()
         newcomer.goto(standby.address)
         expect(newcomer.get_by_role("alert")).to_contain_text("holdfast.raft.status")
+        victim.start()
+        cluster.unseal(victim)
+        expect(newcomer.get_by_role("alert")).to_have_count(0)
         newcomer.close()
         standby.kill()
         expect(page.get_by_role("alert")).to_contain_text("The server did not respond")
@@ -62,6 +71,11 @@ def test_the_page_follows_a_killed_member_its_unsealing_and_a_lost_quorum(page: 
 def unseal_in_another_tab(first: Page, cluster: ServerGroup, server: Server) -> None:
     page = first.context.new_page()
     page.goto(f"{server.address}/ui")
+    session = json.dumps({"token": server.token, "name": "root", "fromLogin": False})
+    page.evaluate("(session) => sessionStorage.setItem('holdfast.session', session)", session)
+    page.reload()
+    expect(page.get_by_role("heading", name="This server is sealed")).to_be_visible()
+    press(page, "Sign out")
 
     def enter(key: str) -> None:
         page.get_by_label("Unseal key", exact=True).fill(key)
@@ -72,16 +86,20 @@ def unseal_in_another_tab(first: Page, cluster: ServerGroup, server: Server) -> 
         expect(page.get_by_text("Unseal keys entered: 1 of 2")).to_be_visible()
 
     other_holder_enters()
+    press(page, "Start again")
+    expect(page.get_by_text("Unseal keys entered: 0 of 2")).to_be_visible()
+    other_holder_enters()
     screenshot(page, "unseal")
     for key, error in (
         ("not a key", "This is not an unseal key"),
+        (cluster.keys[1][:44], "This is not a whole unseal key"),
         (cluster.keys[0], "This key has been entered already"),
         (cluster.keys[2][:32] + cluster.keys[1][32:], "every key holder must enter theirs again"),
     ):
         enter(key)
         expect(page.get_by_role("alert")).to_contain_text(error)
     other_holder_enters()
-    enter(f" {cluster.keys[1]} ")
+    enter(f" {base64.b64encode(bytes.fromhex(cluster.keys[1])).decode()} ")
     expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
     page.close()
 

@@ -123,10 +123,86 @@ def test_another_users_change_is_replaced_only_on_request(page: Page, server: Se
     page.get_by_label("Name").fill("race")
     page.get_by_label("Key", exact=True).fill("other")
     press(page, "Save")
-    expect(page.get_by_role("alert")).to_contain_text(f"{mount}/race exists already")
+    kept = "The previous version is kept" if mount == "secret" else "No version is kept"
+    alert = page.get_by_role("alert")
+    expect(alert).to_contain_text(f"{mount}/race exists already. Replacing it removes all its keys: k. {kept}")
+    expect(alert.get_by_role("link")).to_have_attribute("href", f"#/secrets/{mount}/race")
     assert stored(server, path) == {"k": "mine"}
+    if mount == "secret":
+        write(server, "secret/metadata/race", max_versions=1)
+        press(page, "Save")
+        expect(alert).to_contain_text("No version is kept")
     page.get_by_label("Name").fill("race2")
-    expect(page.get_by_role("button", name="Save mine anyway")).to_have_count(0)
+    expect(page.get_by_role("button", name="Replace the whole secret")).to_have_count(0)
+
+
+@pytest.mark.parametrize("mount", ["secret", "plain"])
+def test_a_save_changes_only_the_keys_that_the_user_changed(page: Page, server: Server, mount: str) -> None:
+    path = "secret/data/merge" if mount == "secret" else "plain/merge"
+
+    def store(data: dict[str, str]) -> None:
+        write(server, path, **({"data": data} if mount == "secret" else data))
+
+    data = dict.fromkeys(["host", "old", "password", "user", "z" * 60], "first")
+    store(data)
+    page.set_viewport_size({"width": 1000 if mount == "secret" else 340, "height": 400})
+    sign_in(page, server, f"edit/{mount}/merge")
+    long_key = page.get_by_label("Key", exact=True).last
+    assert long_key.evaluate("(key) => key.scrollWidth <= key.clientWidth && key.scrollHeight <= key.offsetHeight")
+    for key in ("old", "user"):
+        row = page.get_by_role("group", name=key)
+        row.get_by_role("button", name="Remove").dblclick()
+        expect(row.get_by_role("button", name="Removed")).to_be_visible()
+    row.get_by_role("button", name="Undo").click()
+    data |= {"host": "theirs", "added": "theirs"}
+    store(data)
+    press(page, "Save")
+    expect(page.get_by_role("link", name="Edit")).to_be_visible()
+    del data["old"]
+    assert stored(server, path) == data
+
+    press(page, "Edit")
+    for key in ("password", "user"):
+        set_value(page, key, "mine")
+    store(data | {"password": "theirs"})
+    press(page, "Save")
+    alert = page.locator(".errors:focus").get_by_role("alert")
+    expect(alert).to_contain_text("You both changed: password.")
+    expect(alert).to_be_in_viewport()
+    store(data | {"password": "theirs", "user": "later", "host": "later"})
+    press(page, "Save mine anyway")
+    expect(alert).to_contain_text("You both changed: password, user.")
+    press(page, "Save mine anyway")
+    expect(page.get_by_role("link", name="Edit")).to_be_visible()
+    assert stored(server, path) == data | {"password": "mine", "user": "mine", "host": "later"}
+
+    press(page, "Share")
+    store({"never": "seen"})
+    press(page, "Create token")
+    expect(page.get_by_role("alert")).to_contain_text("Somebody has changed this secret")
+
+
+def test_a_new_secret_shows_its_path_and_its_empty_value(page: Page, server: Server) -> None:
+    sign_in(page, server, "edit/secret/")
+    page.get_by_label("Name").fill("secret/team/new")
+    expect(page.get_by_text("The path will be secret/secret/team/new. The name is added to")).to_be_visible()
+    page.get_by_label("Name").fill("s.production-database-credentials")
+    page.get_by_label("Key", exact=True).fill("password")
+    page.keyboard.press("Enter")
+    expect(page.get_by_label("Value", exact=True)).to_be_focused()
+    press(page, "Save")
+    expect(page.get_by_role("definition")).to_have_text("Empty")
+    assert stored(server, "secret/data/s.production-database-credentials") == {"password": ""}
+
+
+def test_a_forbidden_secret_is_not_shown_as_a_folder(page: Page, server: Server) -> None:
+    for name in ("alone", "both", "both/below"):
+        write(server, f"secret/data/listed/{name}", data={"k": "v"})
+    sign_in(page, server, "secrets/secret/listed", token_with(server, "lists", {"secret/metadata/*": ["list"]}))
+    for name in ("alone", "both"):
+        press(page, name)
+        expect(page.get_by_text("You may not read this secret")).to_be_visible()
+        press(page, "listed")
 
 
 def test_versions_are_undeleted_and_restored(page: Page, server: Server) -> None:
@@ -142,6 +218,7 @@ def test_versions_are_undeleted_and_restored(page: Page, server: Server) -> None
     expect(page.get_by_text("This version has been destroyed")).to_be_visible()
     press(page, "Version 1")
     press(page, "Restore this version")
+    expect(page.get_by_text("Saving replaces all keys of the newest version: k.")).to_be_visible()
     press(page, "Save")
     expect(page.get_by_text("Version 4, saved")).to_be_visible()
     assert stored(server, "secret/data/history") == {"k": "value 1"}
@@ -169,10 +246,13 @@ def test_permissions_on_data_are_enough_to_edit(page: Page, server: Server, defa
 
 
 @pytest.mark.gate
-def test_unsaved_changes_outlast_a_stray_click_and_an_ended_session(page: Page, server: Server) -> None:
-    write(server, "secret/data/draft", data={"k": "old"})
-    token = token_with(server, "drafts", {"secret/data/draft": ["read", "update"]})
-    sign_in(page, server, "edit/secret/draft", token)
+@pytest.mark.parametrize(("mount", "path"), [("secret", "secret/data/draft"), ("plain", "plain/draft")])
+def test_unsaved_changes_outlast_a_stray_click_and_an_ended_session(
+    page: Page, server: Server, mount: str, path: str
+) -> None:
+    write(server, path, **({"data": {"k": "old"}} if mount == "secret" else {"k": "old"}))
+    token = token_with(server, "drafts", {path: ["read", "update"]})
+    sign_in(page, server, f"edit/{mount}/draft", token)
     set_value(page, "k", "a long text")
     page.once("dialog", lambda dialog: dialog.dismiss())
     with page.expect_event("dialog"):
@@ -181,7 +261,7 @@ def test_unsaved_changes_outlast_a_stray_click_and_an_ended_session(page: Page, 
     press(page, "Save")
     expect(page.get_by_role("alert")).to_contain_text("Your session has ended")
     expect(page.get_by_label("Value", exact=True)).to_have_value("a long text")
-    assert page.url.endswith("#/edit/secret/draft")
+    assert page.url.endswith(f"#/edit/{mount}/draft")
 
 
 def test_a_shared_secret_opens_once_without_an_account(browser: Browser, page: Page, server: Server) -> None:
@@ -191,6 +271,8 @@ def test_a_shared_secret_opens_once_without_an_account(browser: Browser, page: P
     press(page, "Create token")
     expect(page.get_by_role("button", name="Done")).to_be_visible()
     address, token = page.get_by_role("dialog").locator("code").all_text_contents()
+    press(page, "Copy address")
+    expect(page.locator("#status:popover-open")).to_have_text("Copied")  # Only that is in front of a dialog.
     with tab(browser) as other:
         other.on("dialog", lambda dialog: dialog.accept())
         other.goto(server.address)
@@ -203,7 +285,7 @@ def test_a_shared_secret_opens_once_without_an_account(browser: Browser, page: P
         press(other, "Open")
         assert value_of(other, "k") == "for you"
         with other.expect_event("dialog"):
-            other.reload()
+            other.evaluate("(address) => { location.href = address; }", address)
         other.get_by_label("One-time token").fill(token)
         press(other, "Open")
         expect(other.get_by_role("alert")).to_contain_text("was opened already")
@@ -243,11 +325,20 @@ def test_a_link_cannot_lead_a_request_to_another_path(page: Page, server: Server
 
 
 @pytest.mark.gate
-def test_a_large_folder_is_filtered(page: Page, server: Server) -> None:
+def test_a_large_folder_is_paged_and_filtered(page: Page, server: Server) -> None:
     for number in range(230):
         write(server, f"plain/many/app-{number}", k="v")
     sign_in(page, server, "secrets/plain/many/")
-    expect(page.get_by_text("30 more")).to_be_visible()
+    expect(page.get_by_text("1 to 200 of 230")).to_be_visible()
+    press(page, "Next")
+    expect(page.get_by_role("listitem")).to_have_count(30)
+    page.get_by_label("Filter by name").fill("app")
+    press(page, "Next")
+    press(page, "app-99")
+    expect(page.get_by_role("link", name="Edit")).to_be_visible()
+    page.go_back()
+    expect(page.get_by_text("201 to 230 of 230")).to_be_visible()
+    expect(page.get_by_label("Filter by name")).to_have_value("app")
     page.get_by_label("Filter by name").fill("APP-99")
     expect(page.get_by_role("listitem")).to_have_text(["app-99"])
 
@@ -283,7 +374,7 @@ def test_a_token_that_may_not_read_replaces_a_secret_only_on_request(page: Page,
     press(page, "Save")
     expect(page.get_by_role("alert")).to_contain_text("If it exists, saving replaces all its keys")
     assert stored(server, path) == {"k": "old"}
-    press(page, "Save mine anyway")
+    press(page, "Replace the whole secret")
     expect(page.get_by_role("status")).to_have_text("Saved")
     assert stored(server, path) == {"new": ""}
 

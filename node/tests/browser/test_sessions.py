@@ -3,12 +3,15 @@
 
 from __future__ import annotations
 
+import signal
+
 import pytest
-from playwright.sync_api import Browser, Page, expect
+from playwright.sync_api import Browser, Page, Route, expect
 
 from tests.browser.chromium import press, screenshot, tab
 from tests.browser.servers import sign_in, token_with, visit, write
 from tests.integration.harness import Server
+from tests.polling import wait_for
 
 pytestmark = pytest.mark.slow
 # Returns the lowest contrast between any text and its background, as WCAG defines it.
@@ -29,6 +32,17 @@ CONTRAST = """() => {
 
 def token_of(page: Page) -> str:
     return str(page.evaluate("JSON.parse(sessionStorage.getItem('holdfast.session')).token"))
+
+
+def sign_in_as(page: Page, server: Server, name: str, address: str = "", **settings: object) -> None:
+    """Create a user with these settings, and sign in with its password."""
+    write(server, f"auth/userpass/users/{name}", password="p", **settings)
+    page.goto("about:blank")
+    page.goto(f"{server.address}/ui/#/{address}")
+    page.get_by_label("Username").fill(name)
+    page.get_by_role("textbox", name="Password").fill("p")
+    press(page, "Sign in")
+    expect(page.get_by_role("button", name="Sign out")).to_be_visible()
 
 
 def tab_to(page: Page, name: str) -> None:
@@ -87,16 +101,80 @@ def test_an_entered_token_is_checked_and_never_revoked(page: Page, server: Serve
 
 
 def test_signing_out_says_if_the_token_was_not_revoked(page: Page, server: Server) -> None:
-    write(server, "auth/userpass/users/max", password="p")
-    entity = write(server, "auth/userpass/login/max", password="p")["auth"]["entity_id"]
-    page.goto(server.address)
-    page.get_by_label("Username").fill("max")
-    page.get_by_role("textbox", name="Password").fill("p")
-    press(page, "Sign in")
-    expect(page.get_by_role("heading", name="Secrets")).to_be_visible()
+    sign_in_as(page, server, "max")
+    entity = server.get("auth/token/lookup-self", token=token_of(page)).data["entity_id"]
     write(server, f"identity/entity/id/{entity}", disabled=True)
     press(page, "Sign out")
+    expect(page.get_by_role("main")).to_contain_text("your account is disabled, the token is not revoked")
+
+    sign_in_as(page, server, "bat", "me", token_type="batch")
+    expect(page.get_by_text("Signing out cannot revoke this token")).to_be_visible()
+    press(page, "Sign out")
     expect(page.get_by_role("alert")).to_contain_text("your token could not be revoked")
+
+
+def test_signing_out_with_an_ended_token_is_no_alarm(page: Page, server: Server) -> None:
+    sign_in_as(page, server, "eve")
+    token = token_of(page)
+    write(server, "auth/token/renew", token=token, increment="1s")
+    wait_for(lambda: server.get("auth/token/lookup-self", token=token).status == 403, "the token has expired")
+    press(page, "Sign out")
+    expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+    assert page.get_by_role("alert").count() == 0
+
+    page.get_by_label("Username").fill("alice@example.com")
+    page.get_by_role("textbox", name="Password").fill("p")
+    press(page, "Sign in")
+    expect(page.get_by_role("alert")).to_have_text("Invalid username or password")
+
+
+def test_signing_out_does_not_wait_for_the_server(page: Page, server: Server) -> None:
+    token_with(server, "reader", {"plain/*": ["read", "update"]})
+    write(server, "plain/shown", k="on the screen")
+    sign_in_as(page, server, "sam", "secrets/plain/shown", token_policies=["reader"])
+    press(page, "Show k")
+    page.evaluate("dispatchEvent(new PageTransitionEvent('pagehide', {persisted: true}))")
+    assert "on the screen" not in page.content()  # This is the page that the browser keeps for Back.
+    page.evaluate("dispatchEvent(new PageTransitionEvent('pageshow', {persisted: true}))")
+    press(page, "Show k")
+    press(page, "Edit")
+    press(page, "Cancel")
+    press(page, "Show k")
+    server.signal(signal.SIGSTOP)
+    try:
+        press(page, "Sign out")
+        assert "on the screen" not in page.content()
+        assert "plain/shown" not in page.content()
+        page.go_back()
+        assert "plain/shown" not in page.content()
+    finally:
+        server.signal(signal.SIGCONT)
+    expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+
+    sign_in(page, server)
+    held: list[Route] = []
+    page.route("**/v1/sys/seal-status", lambda route: held.append(route))
+    page.reload(wait_until="commit")
+    press(page, "Sign out")
+    assert page.evaluate("sessionStorage.length") == 0
+
+
+def test_the_time_left_runs_down_and_ends_at_the_maximum(page: Page, server: Server) -> None:
+    page.clock.install()
+    sign_in_as(page, server, "tim", "me", token_ttl="1h", token_max_ttl="1h")
+    token = token_of(page)
+    wait_for(lambda: server.get("auth/token/lookup-self", token=token).data["ttl"] < 3599, "a second has passed")
+    press(page, "Renew")
+    expect(page.get_by_role("alert")).to_contain_text("This token cannot be extended")
+    page.clock.fast_forward("02:00:00")
+    expect(page.get_by_role("main")).to_contain_text("Time leftNone since")
+
+
+def test_settings_that_are_false_or_zero_are_shown(page: Page, server: Server) -> None:
+    write(server, "auth/token/roles/fixed", renewable=False)
+    sign_in(page, server, "access/auth/token/fixed")
+    expect(page.get_by_role("main")).to_contain_text("renewablefalse")
+    expect(page.get_by_role("main")).to_contain_text("token_period0")
 
 
 @pytest.mark.parametrize("link", ["Secrets", "Access", "Cluster", "Me"])

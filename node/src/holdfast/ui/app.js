@@ -5,7 +5,7 @@ import * as api from "./api.js";
 import { fill, h } from "./dom.js";
 import { keepsNumbers } from "./json.js";
 import { finishAtCallback, signOut } from "./login.js";
-import { go, guardChanges, href, mayLeave, route } from "./navigation.js";
+import { go, guardChanges, href, mayLeave, restoreAddress, route, setAddress } from "./navigation.js";
 import { accessPage } from "./pages/access.js";
 import { clusterPage } from "./pages/cluster.js";
 import { editPage } from "./pages/editor.js";
@@ -15,7 +15,7 @@ import { unwrapPage } from "./pages/share.js";
 import { signInPage } from "./pages/sign-in.js";
 import { unsealPage } from "./pages/unseal.js";
 import * as session from "./session.js";
-import { heading, notice, tabs } from "./widgets.js";
+import { announce, heading, notice, tabs } from "./widgets.js";
 
 /** @import {Content} from "./dom.js" */
 /** @import {Route} from "./navigation.js" */
@@ -32,14 +32,35 @@ const PAGES = new Map([
 const header = /** @type {HTMLElement} */ (document.querySelector("header"));
 const main = /** @type {HTMLElement} */ (document.querySelector("main"));
 let visit = new AbortController();
-let shownAddress = location.hash;
-let message = ""; // An error for the top of the next page.
+/** @type {HTMLElement | null} */
+let message = null; // A notice for the top of the next page.
+
+/** Remove everything of the user's from the screen. It sends no request, so it does not depend on the server. */
+function clear() {
+  guardChanges(() => false);
+  visit.abort();
+  announce("");
+  fill(main);
+  main.ariaBusy = null;
+  document.title = "holdfast";
+}
 
 async function leave() {
   if (!mayLeave()) return;
-  guardChanges(() => false);
-  if (!(await signOut())) message = "You are signed out, but your token could not be revoked. It may be valid until it expires.";
-  go(href("secrets"));
+  clear();
+  const revoking = signOut();
+  setAddress(href("secrets"));
+  drawHeader("", false);
+  fill(main, heading("Signed out"));
+  const outcome = await revoking;
+  if (outcome === "failed") {
+    message = notice("problem", "You are signed out, but your token could not be revoked. It may be valid until it expires.");
+  } else if (outcome === "refused") {
+    message = notice("neutral", "You are signed out. The server already refuses your token. " +
+      "If that is because your account is disabled, the token is not revoked.");
+  }
+  if (message) main.prepend(message); // The next page waits for the server.
+  go();
 }
 
 /**
@@ -47,7 +68,7 @@ async function leave() {
  * @param {boolean} withMenu
  */
 function drawHeader(page, withMenu) {
-  const user = withMenu && session.current();
+  const user = session.current();
   const menu = ["Secrets", "Access", "Cluster", "Me"].map((name) => {
     const target = name.toLowerCase();
     return { name, href: href(target), current: target === (page === "edit" ? "secrets" : page) };
@@ -55,7 +76,7 @@ function drawHeader(page, withMenu) {
   const signOutButton = h("button", { type: "button", click: leave }, "Sign out");
   fill(header,
     h("a", { class: "brand", href: href("secrets") }, h("img", { src: "/ui/icon.svg", alt: "" }), "holdfast"),
-    user && [tabs("Main", menu), h("div", { class: "user" }, h("span", {}, user.name), signOutButton)]);
+    user && [withMenu && tabs("Main", menu), h("div", { class: "user" }, h("span", {}, user.name), signOutButton)]);
 }
 
 /**
@@ -65,12 +86,13 @@ function drawHeader(page, withMenu) {
  */
 async function content(current) {
   if (current.page === "unwrap") return unwrapPage();
-  if (!session.current()) return signInPage();
+  if (!session.current()) return signInPage(current.left);
   // Without a leader the token cannot be checked, and the cluster page must still open.
   if (!(await api.accepts().catch(() => true))) {
+    if (current.left.aborted) return null;
     session.end();
-    message = "Your session has ended. Sign in again.";
-    return signInPage();
+    message = notice("problem", "Your session has ended. Sign in again.");
+    return signInPage(current.left);
   }
   const page = PAGES.get(current.page);
   if (!page) throw new Error("There is no such page.");
@@ -78,16 +100,16 @@ async function content(current) {
 }
 
 async function show() {
-  if (!mayLeave()) return history.pushState(null, "", shownAddress);
+  if (!mayLeave()) return restoreAddress();
   guardChanges(() => false);
-  shownAddress = location.hash;
+  setAddress(location.hash);
   visit.abort();
   visit = new AbortController();
   const current = route(visit.signal);
   let page, sealed = false;
   main.ariaBusy = "true";
   try {
-    const seal = await api.request("GET", "sys/seal-status", { token: "" });
+    const seal = await api.request("GET", "sys/seal-status", { token: "", timeout: 20 });
     sealed = seal.sealed;
     page = sealed ? unsealPage(seal, current.left) : await content(current);
   } catch (error) {
@@ -96,8 +118,8 @@ async function show() {
   }
   if (current.left.aborted) return;
   drawHeader(current.page, !sealed);
-  fill(main, message && notice("problem", message), page);
-  message = "";
+  fill(main, message, page);
+  message = null;
   main.ariaBusy = null;
   document.title = `${main.querySelector("h1")?.textContent} · holdfast`;
   scrollTo(0, 0);
@@ -105,9 +127,17 @@ async function show() {
 }
 
 if (keepsNumbers) {
-  await finishAtCallback().catch((error) => (message = error.message));
+  drawHeader("", false); // Signing out is possible before the server responds.
+  await finishAtCallback().catch((error) => (message = notice("problem", error.message)));
   if (location.pathname !== "/ui/") history.replaceState(null, "", `/ui/${location.hash}`);
   addEventListener("hashchange", show);
+  // The browser can keep a page that the user has left, and show it again after a sign-out.
+  addEventListener("pagehide", clear);
+  addEventListener("pageshow", (event) => {
+    if (!event.persisted) return;
+    drawHeader("", false);
+    show();
+  });
   await show();
 } else {
   fill(main, notice("problem", "This browser is too old to edit secrets without rounding large numbers. Update it."));

@@ -8,7 +8,8 @@ import * as api from "./api.js";
 
 export const TYPES = ["kv", "generic", "cubbyhole"];
 
-const TOKEN = /(^|\/)(hv)?[sbr]\.[\w-]{24,}/;
+// A token is 24 random letters and digits, or a much longer text in base64. Both have capitals.
+const TOKEN = /(^|\/)(hv)?[sbr]\.(?=[\w-]*[A-Z])([A-Za-z0-9]{24}(?![\w-])|[\w-]{55,})/;
 
 /** The stored secret is not the one that the user began with. `found` is null if there is none, and undefined if it cannot be read. */
 export class Conflict extends Error {
@@ -114,10 +115,19 @@ export class Place {
 
   /** Return the newest version, null if there is none, or undefined if the token may not read it. */
   readIfAllowed() {
-    return this.read().catch((error) => {
-      if (!api.hasStatus(error, 403)) throw error;
+    return this.read().catch(async (error) => {
+      if (!api.hasStatus(error, 403) || !(await api.accepts())) throw error;
       return undefined;
     });
+  }
+
+  /** Return true if a write keeps the version before it, or null if the token may not read the limits on versions. */
+  async keepsVersion() {
+    if (!this.versioned) return false;
+    const settings = await Promise.all([`${this.mount}config`, this.at("metadata")].map((path) => api.orNull(api.read(path), 403, 404)));
+    const limit = Math.max(...settings.map((one) => one?.max_versions ?? 0)); // The higher one applies, and 0 means ten.
+    if (limit > 1) return true;
+    return settings.includes(null) ? null : limit === 0;
   }
 
   /**
@@ -159,15 +169,24 @@ export class Place {
   }
 
   /**
-   * Return a wrapping token that opens one version of the secret once.
-   * @param {number | undefined} version
+   * Return a wrapping token that opens `shown` once. Throw Conflict if the secret has changed, unless `shown` is an older version.
+   * @param {Stored} shown
+   * @param {boolean} older
    * @param {string} wrapFor
    * @returns {Promise<string>}
    */
-  async wrap(version, wrapFor) {
-    // The server would wrap its response about a deleted version too.
-    if (!(await this.read(version))?.data) throw new Error("This secret has been deleted since you opened it.");
+  async wrap(shown, older, wrapFor) {
+    const version = shown.metadata?.version;
+    const check = async () => {
+      const found = await this.read(older ? version : undefined);
+      // The server would wrap its response about a deleted version too.
+      if (!found?.data) throw new Error("This secret has been deleted since you opened it.");
+      if (state(found) !== state(shown)) throw new Conflict(found);
+    };
+    await check();
     const query = version ? { version: String(version) } : undefined;
-    return (await api.request("GET", this.at("data"), { query, wrapFor })).wrap_info.token;
+    const { wrap_info } = await api.request("GET", this.at("data"), { query, wrapFor });
+    if (!version) await check(); // Without a version, the request may have wrapped a newer secret.
+    return wrap_info.token;
   }
 }

@@ -6,6 +6,7 @@ import * as session from "./session.js";
 
 const PENDING = "holdfast.login";
 const CALLBACK = /^\/ui\/vault\/auth\/.+\/oidc\/callback$/;
+const USERNAME = /^\w([\w.-]*\w)?$/; // The server has no login path for any other name.
 
 /**
  * Begin a session. A token from a login is revoked at sign-out, and one that the user has entered is not.
@@ -15,7 +16,7 @@ const CALLBACK = /^\/ui\/vault\/auth\/.+\/oidc\/callback$/;
 async function begin(token, fromLogin) {
   const own = await api.orNull(api.read("auth/token/lookup-self", { token }), 403);
   if (!own && !(await api.accepts(token))) throw new Error("The server does not accept this token. It may have expired.");
-  session.begin({ token, fromLogin, name: own?.meta?.username ?? own?.display_name ?? "token" });
+  session.begin({ token, fromLogin, expires: own?.expire_time, name: own?.meta?.username ?? own?.display_name ?? "token" });
 }
 
 /** @param {string} token */
@@ -45,7 +46,10 @@ function post(mount, path, body) {
  * @param {string} password
  */
 export async function withPassword(mount, username, password) {
-  await begin((await post(mount, `login/${username}`, { password })).auth.client_token, true);
+  const { auth } = await post(mount, `login/${username}`, { password }).catch((error) => {
+    throw api.hasStatus(error, 403, 404) && !USERNAME.test(username) ? new Error("Invalid username or password") : error;
+  });
+  await begin(auth.client_token, true);
 }
 
 /**
@@ -79,9 +83,20 @@ export async function finishAtCallback() {
   await begin(response.auth.client_token, true);
 }
 
-/** End the session. Return false if its token should have been revoked, and the server has not confirmed that. */
+/**
+ * End the session at once, and then revoke its token if it is from a login.
+ *
+ * "refused" means that the server rejects a token before its end. It does not say if that is for good.
+ * @returns {Promise<"done" | "refused" | "failed">}
+ */
 export async function signOut() {
-  const { token, fromLogin } = session.current() ?? {};
+  const { token, fromLogin, expires } = session.current() ?? {};
   session.end();
-  return !fromLogin || api.request("POST", "auth/token/revoke-self", { token, timeout: 10 }).then(() => true, () => false);
+  try {
+    if (fromLogin) await api.request("POST", "auth/token/revoke-self", { token, timeout: 10 });
+    return "done";
+  } catch (error) {
+    if (!api.hasStatus(error, 403) || (await api.accepts(token).catch(() => true))) return "failed";
+    return expires && Date.parse(expires) <= api.serverTime() + 2000 ? "done" : "refused";
+  }
 }

@@ -4,6 +4,7 @@
 /** @typedef {{page: string, path: string, query: URLSearchParams, left: AbortSignal}} Route */
 
 let hasChanges = () => false;
+let shownAddress = location.hash;
 
 /**
  * Return the address of a page.
@@ -39,6 +40,32 @@ export function route(left) {
 export function go(address = location.hash) {
   if (address !== location.hash) history.pushState(null, "", address);
   dispatchEvent(new HashChangeEvent("hashchange"));
+}
+
+/**
+ * Give the page that is shown this address, without loading it.
+ * @param {string} address
+ */
+export function setAddress(address) {
+  if (address !== location.hash) history.replaceState(null, "", address);
+  shownAddress = address;
+}
+
+/** Return to the address of the page that is shown, because the user stays on it. */
+export function restoreAddress() {
+  history.pushState(null, "", shownAddress);
+}
+
+/**
+ * Call `action` at this interval until the user leaves the page.
+ * @param {number} milliseconds
+ * @param {AbortSignal} left
+ * @param {() => unknown} action
+ */
+export function repeat(milliseconds, left, action) {
+  if (left.aborted) return;
+  const timer = setInterval(action, milliseconds);
+  left.addEventListener("abort", () => clearInterval(timer));
 }
 
 /**

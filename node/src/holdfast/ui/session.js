@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The token of this browser tab. It is in sessionStorage, so other tabs do not have it.
 
-/** @typedef {{token: string, name: string, fromLogin: boolean}} Session */
+/** @typedef {{token: string, name: string, fromLogin: boolean, expires?: string | null}} Session */
 
 const KEY = "holdfast.session";
 

@@ -23,6 +23,8 @@ let hideStatus = 0;
 export function announce(text) {
   const status = /** @type {HTMLElement} */ (document.getElementById("status"));
   status.textContent = text;
+  status.togglePopover(false); // Showing it again puts it in front of a dialog.
+  status.togglePopover(true);
   clearTimeout(hideStatus);
   hideStatus = setTimeout(() => (status.textContent = ""), 4000);
 }
@@ -63,7 +65,8 @@ function guarded(errors, action) {
   let running = false;
   return async (/** @type {Event} */ event) => {
     event.preventDefault();
-    if (running) return;
+    // The second click of a double click can hit a button that the user has not seen yet.
+    if (running || /** @type {UIEvent} */ (event).detail > 1) return;
     const source = /** @type {Element} */ (event.currentTarget);
     running = true;
     source.ariaBusy = "true";
@@ -165,6 +168,7 @@ export function playbook(name) {
  */
 export function hiddenValues(data) {
   const rows = Object.entries(data).map(([name, value]) => {
+    if (value === "") return h("div", {}, h("dt", {}, name), h("dd", { class: "hint" }, "Empty"));
     const shown = h("code", { class: "value" });
     /** @type {HTMLButtonElement} */
     const toggle = h("button", { type: "button", click: () => show(toggle.textContent === "Show") });
@@ -202,24 +206,39 @@ export function table(columns, rows) {
 const SHOWN_LINKS = 200;
 
 /**
- * Show links, with a filter if there are many.
+ * Show links, with a filter and pages if there are many. The browser's history keeps both, for Back.
  * @param {{name: string, href: string, kind?: string, note?: string}[]} entries
  * @param {string} whenEmpty
  */
 export function links(entries, whenEmpty) {
   if (!entries.length) return empty(whenEmpty);
   const list = h("ul", { class: "card links" });
-  const filter = h("input", { type: "search", "aria-label": "Filter by name", placeholder: "Filter by name", ...VERBATIM, input: draw });
-  function draw() {
+  const value = entries.length > 10 && history.state?.filter;
+  const filter = h("input", { type: "search", value, "aria-label": "Filter by name", placeholder: "Filter by name", ...VERBATIM, input: () => turn(0) });
+  let first = 0;
+  const previous = h("button", { type: "button", click: () => turn(first - SHOWN_LINKS) }, "Previous");
+  const next = h("button", { type: "button", click: () => turn(first + SHOWN_LINKS) }, "Next");
+  const range = h("span", { "aria-live": "polite" });
+  const pager = h("nav", { class: "pager", "aria-label": "Pages" }, previous, range, next);
+  function draw(/** @type {number} */ wanted) {
     const found = entries.filter(({ name }) => name.toLowerCase().includes(filter.value.trim().toLowerCase()));
-    const items = found.slice(0, SHOWN_LINKS).map(({ name, href, kind, note }) =>
+    first = wanted < found.length ? wanted : 0;
+    const items = found.slice(first, first + SHOWN_LINKS).map(({ name, href, kind, note }) =>
       h("li", {}, h("a", { href, class: kind }, h("span", {}, name), note && h("small", {}, note))));
-    const rest = found.length - items.length;
-    const last = rest ? `${rest.toLocaleString("en")} more. Use the filter to find them.` : !found.length && "No name matches the filter.";
-    fill(list, items, last && h("li", { class: "empty" }, last));
+    fill(list, items, !found.length && h("li", { class: "empty" }, "No name matches the filter."));
+    const [from, to, all] = [first + 1, first + items.length, found.length].map((number) => number.toLocaleString("en"));
+    range.textContent = `${from} to ${to} of ${all}`;
+    previous.disabled = first === 0;
+    next.disabled = to === all;
+    pager.hidden = found.length <= SHOWN_LINKS;
   }
-  draw();
-  return h("div", { class: "stack" }, entries.length > 10 && filter, list);
+  function turn(/** @type {number} */ wanted) {
+    if (wanted !== first) scrollTo(0, 0);
+    draw(wanted);
+    history.replaceState({ filter: filter.value, first }, "");
+  }
+  draw(history.state?.first ?? 0);
+  return h("div", { class: "stack" }, entries.length > 10 && filter, list, pager);
 }
 
 /**

@@ -3,7 +3,7 @@
 
 import * as api from "../api.js";
 import { h } from "../dom.js";
-import { count, dateTime, duration } from "../format.js";
+import { dateTime, duration } from "../format.js";
 import { asText } from "../json.js";
 import { href } from "../navigation.js";
 import { empty, facts, heading, links, tabs } from "../widgets.js";
@@ -48,13 +48,13 @@ async function names(kind) {
  */
 function text(name, value) {
   if (name.endsWith("_time")) return dateTime(value);
-  if (/(ttl|period)$/.test(name) && typeof value === "number") return `${value} (${duration(value)})`;
+  if (/(ttl|period)$/.test(name) && typeof value === "number" && value > 0) return `${value} (${duration(value)})`;
   if (name.startsWith("alias") && value.mount_path) return `${value.name} at ${value.mount_path}`;
   return asText(value);
 }
 
 /**
- * Show the fields of an object that are set, under the names that holdfast_config uses.
+ * Show the fields of an object that are not empty, under the names that holdfast_config uses.
  * @param {string} title
  * @param {Record<string, any>} object
  * @param {Map<string, string>} [known] Names by ID.
@@ -63,7 +63,7 @@ function fields(title, object, known) {
   const item = (/** @type {string} */ name, /** @type {any} */ value) => LINKED[name]
     ? h("a", { href: href("access", `${LINKED[name]}/${value}`) }, known?.get(value) ?? value)
     : h("span", { class: "value" }, text(name, value));
-  const set = Object.entries(object).filter(([, value]) => value && (typeof value !== "object" || Object.keys(value).length));
+  const set = Object.entries(object).filter(([, value]) => value !== "" && (typeof value !== "object" || Object.keys(value ?? {}).length));
   const items = (/** @type {string} */ name, /** @type {any} */ value) => [value].flat().map((one) => item(name, one));
   return [h("h2", {}, title), facts(set.map(([name, value]) => [name, h("span", { class: "items" }, items(name, value))]))];
 }
@@ -72,7 +72,8 @@ function fields(title, object, known) {
 async function policies(name) {
   if (name) {
     const { policy } = await api.read(`sys/policies/acl/${name}`);
-    return [h("h2", {}, name), policy ? h("pre", { class: "card" }, policy.trim()) : empty("This policy is built in, and allows everything.")];
+    const withoutText = name === "root" ? "This policy is built in, and allows everything." : "This policy has no text.";
+    return [h("h2", {}, name), policy ? h("pre", { class: "card" }, policy.trim()) : empty(withoutText)];
   }
   const { keys } = await api.list("sys/policies/acl");
   return links(keys.map((name) => ({ name, href: href("access", `policies/${name}`) })), "There are no policies.");
@@ -88,6 +89,7 @@ async function authMethods(path) {
     return links(Object.keys(mounts).sort().map(entry), "There are no auth methods.");
   }
   const kind = ROLES[mounts[mount].type];
+  if (!kind) return empty(`This page cannot show the roles of an auth method of the type ${mounts[mount].type}.`);
   const name = path.slice(mount.length);
   if (name) return fields(`${name} in ${mount}`, await api.read(`auth/${mount}${kind}/${name}`));
   const { keys } = await api.list(`auth/${mount}${kind}`);
@@ -114,7 +116,7 @@ async function identities(kind, section, id) {
   const entries = Object.entries(found.key_info ?? {}).map(([id, object]) => ({
     name: label(object),
     href: href("access", `${section}/${id}`),
-    note: kind === "group" ? count(object.num_member_entities, "member") : undefined,
+    note: kind === "group" ? `Entities that are direct members: ${object.num_member_entities}` : undefined,
   }));
   return links(entries.sort((a, b) => a.name.localeCompare(b.name)), `There are no ${section}.`);
 }

@@ -23,6 +23,7 @@ async function observe() {
     else if (!api.hasStatus(error, 400, 404)) errors.push(error.message); // Those two mean that the storage is not Raft.
   });
   const [autopilot, upgrade, metrics] = hasLeader ? await Promise.all(PATHS.map(optional)) : [];
+  if (autopilot === null) errors.push("The leader has not reported its members yet.");
   if (denied.length && !(await api.accepts())) throw new api.ApiError(403, "Your session has ended.");
   // The record of the scheduled snapshots. Without it, the age of a snapshot has a fixed limit.
   const record = metrics && await api.request("GET", "holdfast/snapshot", { timeout: 10 }).catch(() => null);
@@ -47,7 +48,7 @@ function figures({ autopilot, snapshotAge, disk }) {
   const shown = [
     ["Leader", autopilot?.leader],
     ["Failure tolerance", autopilot && count(autopilot.failure_tolerance, "server")],
-    ["Last snapshot", snapshotAge === null ? null : snapshotAge === Infinity ? "None" : ago(snapshotAge)],
+    ["Last snapshot", snapshotAge === null ? null : snapshotAge === Infinity ? "None recorded" : ago(snapshotAge)],
     ["Free disk on this server", disk && size(disk.free)],
   ].filter(([, value]) => value);
   return h("dl", { class: "figures" }, shown.map(([name, value]) => h("div", { class: "card" }, h("dt", {}, name), h("dd", {}, value))));
@@ -57,12 +58,13 @@ function figures({ autopilot, snapshotAge, disk }) {
 function members({ servers, leader }) {
   const rows = Object.values(servers).sort((a, b) => a.id.localeCompare(b.id, "en", { numeric: true })).map((member) => {
     const silence = seconds(member.last_contact);
+    const hasIndex = silence >= 0 && member.last_index > 0; // A leader knows only what members have told it since its election.
     return [
       h("strong", {}, member.id),
       member.status[0].toUpperCase() + member.status.slice(1),
       badge(condition(member) === "Healthy" ? "good" : "problem", condition(member)),
-      silence < 0 ? "Never" : ago(silence),
-      Math.max(0, servers[leader].last_index - member.last_index).toLocaleString("en"),
+      silence < 0 ? "Unknown" : ago(silence),
+      hasIndex ? Math.max(0, servers[leader].last_index - member.last_index).toLocaleString("en") : "Unknown",
       member.version || "Unknown",
     ];
   });

@@ -4,6 +4,7 @@
 import { hasStatus } from "../api.js";
 import { fill, h } from "../dom.js";
 import { Conflict, Place, refuseToken } from "../kv.js";
+import { merge } from "../merge.js";
 import { go, guardChanges, href } from "../navigation.js";
 import { VERBATIM, actionButton, announce, field, form, heading, notice, submit } from "../widgets.js";
 import { breadcrumbs } from "./breadcrumbs.js";
@@ -24,15 +25,38 @@ function named(folder, typed) {
 }
 
 /**
- * Return the reason why a secret was not saved.
- * @param {string} path
+ * Return the hint about the path that a typed name results in.
+ * @param {Place} folder
+ * @param {string} typed
+ */
+function pathHint(folder, typed) {
+  const name = typed.trim().replace(/^\/+/, "");
+  const repeats = name.startsWith(folder.mount) ? ` The name is added to ${folder.path}, so you may want to leave that out.` : "";
+  return name && `The path will be ${folder.path}${name}.${repeats}`;
+}
+
+/**
+ * Return the sentence about what remains of a secret that is replaced.
+ * @param {Place} secret
+ */
+async function whatIsKept(secret) {
+  const keeps = await secret.keepsVersion();
+  if (keeps === null) return "This mount keeps the previous version unless max_versions is 1, which you may not read.";
+  return keeps ? "The previous version is kept." : "No version is kept, so they cannot be brought back.";
+}
+
+/**
+ * Return the reason why a secret was not saved, and what saving it as a whole would do.
+ * @param {Place} secret
  * @param {Stored | null} before
  * @param {Stored | null | undefined} found
  */
-function conflictText(path, before, found) {
-  if (found === undefined) return `You may not read ${path}. If it exists, saving replaces all its keys.`;
-  if (!before) return found?.data ? `${path} exists already.` : `${path} exists already, but its newest version is deleted.`;
-  return `Somebody has ${found?.data ? "changed" : "deleted"} this secret since you opened it.`;
+async function replacementText(secret, before, found) {
+  const link = h("a", { href: href("secrets", secret.path) }, secret.path);
+  if (found === undefined) return [`You may not read ${secret.path}. If it exists, saving replaces all its keys. `, await whatIsKept(secret)];
+  if (!found?.data) return before ? ["Somebody has deleted this secret since you opened it."] : [link, " exists already, but its newest version is deleted."];
+  const cause = before ? ["Somebody has changed ", link, " since you opened it."] : [link, " exists already."];
+  return [...cause, ` Replacing it removes all its keys: ${Object.keys(found.data).join(", ")}. `, await whatIsKept(secret)];
 }
 
 /**
@@ -47,25 +71,65 @@ export async function editPage({ path, query, left }) {
   if (version && !data) throw new Error(`Version ${version} of ${place.path} has been deleted, or does not exist.`);
   const rows = new Rows(data ?? {});
   const name = h("input", { required: true, "data-focus": true, placeholder: "Such as app/database", ...VERBATIM });
-  const conflict = h("div", { class: "errors" });
-  const fields = h("fieldset", { class: "card panel" }, place.isFolder && field("Name", name), rows.element, h("div", {}, rows.addButton));
-  name.addEventListener("input", () => fill(conflict)); // Its button would replace the secret of the earlier name.
+  const fullPath = h("p", { class: "hint errors", "aria-live": "polite" });
+  const conflict = h("div", { class: "errors", tabindex: -1 });
+  const fields = h("fieldset", { class: "card panel" },
+    place.isFolder && [field("Name", name), fullPath], rows.element, h("div", {}, rows.addButton));
+  name.addEventListener("input", () => {
+    fill(conflict); // Its button would replace the secret of the earlier name.
+    fill(fullPath, pathHint(place, name.value));
+  });
+  const base = version ? null : before?.data; // Without it, a save replaces the whole secret.
   let saved = rows.fingerprint();
   if (!left.aborted) guardChanges(() => rows.fingerprint() !== saved);
 
-  /** @type {(secret: Place, expected: Stored | null | undefined) => Promise<void>} */
-  const save = async (secret, expected) => {
+  /** @type {(text: import("../dom.js").Content, label: string, again: () => Promise<void>) => void} */
+  const ask = (text, label, again) => {
+    if (left.aborted) throw new Error("The editor is closed.");
+    fill(conflict, notice("problem", h("p", {}, "Your changes are not saved. ", text), actionButton(label, conflict, again)));
+    conflict.focus();
+    conflict.scrollIntoView({ block: "nearest" });
+  };
+
+  /**
+   * Store the rows, or ask the user about a conflict. Return true if they are stored.
+   * @param {Place} secret
+   * @param {Stored | null | undefined} expected
+   * @param {string[]} overruled The keys whose values in `expected` the user has agreed to replace.
+   * @returns {Promise<boolean>}
+   */
+  const store = async (secret, expected, overruled) => {
+    const mine = rows.data();
+    const { data, conflicts } = base && expected?.data ? merge(base, mine, expected.data) : { data: mine, conflicts: [] };
+    if (conflicts.some((key) => !overruled.includes(key))) {
+      ask(`Somebody has changed this secret since you opened it. You both changed: ${conflicts.join(", ")}. ` +
+        "Saving yours replaces their changes to those keys, and keeps the others.", "Save mine anyway", () => save(secret, expected, conflicts));
+      return false;
+    }
+    if (!Object.keys(data).length) throw new Error("Somebody has removed the other keys, and a secret needs at least one.");
+    try {
+      await secret.write(data, expected);
+      return true;
+    } catch (error) {
+      if (!(error instanceof Conflict)) throw error;
+      const { found } = error;
+      if (base && found?.data) return store(secret, found, []);
+      const label = found === undefined || found?.data ? "Replace the whole secret" : "Save mine anyway";
+      ask(await replacementText(secret, before, found), label, () => save(secret, found));
+      return false;
+    }
+  };
+
+  /** @type {(secret: Place, expected: Stored | null | undefined, overruled?: string[]) => Promise<void>} */
+  const save = async (secret, expected, overruled = []) => {
     fill(conflict);
     fields.disabled = true; // Anything typed from now on would not be saved.
     try {
-      await secret.write(rows.data(), expected);
+      if (!(await store(secret, expected, overruled))) return;
     } catch (error) {
-      if (left.aborted) announce(`${secret.path} was not saved`);
+      if (left.aborted) announce(`${secret.path} ${hasStatus(error, 0) ? "may not have been" : "was not"} saved`);
       if (hasStatus(error, 403)) error.message = `You may not write ${secret.path}. Your changes are not saved.`;
-      if (!(error instanceof Conflict)) throw error;
-      return fill(conflict, notice("problem",
-        h("p", {}, conflictText(secret.path, before, error.found), " Your changes are not saved."),
-        actionButton("Save mine anyway", conflict, () => save(secret, error.found))));
+      throw error;
     } finally {
       fields.disabled = false;
     }
@@ -77,8 +141,9 @@ export async function editPage({ path, query, left }) {
   return [
     breadcrumbs(place),
     heading(place.isFolder ? `New secret in ${place.path}` : `${before ? "Edit" : "Create"} ${place.path}`),
-    before?.metadata && h("p", { class: "hint" },
-      version > 0 && `These are the keys of version ${version}. `, `Saving creates version ${before.metadata.version + 1}.`),
+    before?.metadata && h("p", { class: "hint" }, version > 0 && `These are the keys of version ${version}. `, "Saving creates a new version."),
+    version > 0 && before?.data &&
+      notice("warning", `Saving replaces all keys of the newest version: ${Object.keys(before.data).join(", ")}. ${await whatIsKept(place)}`),
     form(() => save(place.isFolder ? named(place, name.value) : place, before),
       fields,
       conflict,

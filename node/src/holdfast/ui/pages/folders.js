@@ -61,6 +61,15 @@ async function folderPage(place) {
 }
 
 /**
+ * Return true if the token can see a secret's name in its folder.
+ * @param {Place} place
+ */
+async function isListed(place) {
+  const folder = new Place(place.mount, place.folder.slice(place.mount.length), place.versioned);
+  return Boolean((await api.orNull(folder.names(), 403))?.includes(place.path.slice(place.folder.length)));
+}
+
+/**
  * Return the page of the mounts, a folder or a secret. A folder's path may lack its last slash.
  * @param {import("../navigation.js").Route} route
  */
@@ -71,7 +80,8 @@ export async function secretsPage({ path, query }) {
   const newest = await place.readIfAllowed();
   if (!newest) {
     const below = await api.orNull(place.child("/").names(), 403);
-    if (below && (below.length || newest === undefined)) return folderPage(place.child("/"));
+    // A secret that the token may not read can have the name of a folder.
+    if (below?.length && (newest === null || !(await isListed(place)))) return folderPage(place.child("/"));
   }
   if (newest !== undefined) return secretPage(place, newest, Number(query.get("version")));
   return [

@@ -14,16 +14,19 @@ const LONG_VALUE = 20000; // Browsers take seconds to wrap a line that is much l
  * Browsers change line endings in fields, so a field that the user has not changed keeps what was stored.
  */
 class Row {
-  /**
-   * @param {[string, unknown] | null} stored
-   * @param {(row: Row) => void} remove
-   */
-  constructor(stored, remove) {
+  /** @param {[string, unknown] | null} stored */
+  constructor(stored) {
     const text = stored ? asText(stored[1]) : "";
     this.stored = stored;
     this.usesCrLf = text.includes("\r\n") && !/[\r\n]/.test(text.replaceAll("\r\n", ""));
     this.losesCr = text.includes("\r") && !this.usesCrLf;
-    this.key = h("input", { "aria-label": "Key", placeholder: "Key", ...VERBATIM });
+    this.removed = false;
+    const keydown = (/** @type {KeyboardEvent} */ event) => {
+      if (event.key !== "Enter" || event.isComposing) return;
+      event.preventDefault();
+      (this.value.isConnected ? this.value : this.covered).focus();
+    };
+    this.key = h("textarea", { "aria-label": "Key", placeholder: "Key", rows: 1, keydown, ...VERBATIM }); // A long key wraps.
     this.value = h("textarea", { "aria-label": "Value", placeholder: "Value", rows: 1, ...VERBATIM });
     this.type = h("select", { "aria-label": "Type" }, h("option", {}, "Text"), h("option", {}, "JSON"));
     this.note = h("small", { "aria-live": "polite" });
@@ -31,9 +34,25 @@ class Row {
     this.value.value = text;
     this.type.value = !stored || typeof stored[1] === "string" ? "Text" : "JSON";
     this.initial = { key: this.key.value, value: this.value.value, type: this.type.value };
-    const removal = h("button", { type: "button", click: () => remove(this) }, "Remove");
+    this.covered = this.cover();
+    this.removal = h("button", { type: "button", click: () => this.setRemoved(true) }, "Remove");
+    this.undo = h("button", { type: "button", hidden: true, click: () => this.setRemoved(false) }, "Undo");
     const attributes = { class: "row", role: "group", "aria-label": stored?.[0] || "New key", input: () => this.update() };
-    this.element = h("div", attributes, this.key, stored ? this.cover() : this.value, this.type, removal, this.note);
+    this.element = h("div", attributes, this.key, text ? this.covered : this.value, this.type, this.undo, this.removal, this.note);
+  }
+
+  /**
+   * Mark the row as removed, or bring it back. No other button moves under the pointer, so a double click does no harm.
+   * @param {boolean} removed
+   */
+  setRemoved(removed) {
+    this.removed = removed;
+    this.element.classList.toggle("removed", removed);
+    for (const control of [this.key, this.value, this.covered, this.removal]) control.disabled = removed;
+    this.removal.textContent = removed ? "Removed" : "Remove";
+    this.type.hidden = removed;
+    this.undo.hidden = !removed;
+    (removed ? this.undo : this.removal).focus({ preventScroll: true });
   }
 
   /** Create the button that stands in for a stored value. */
@@ -58,13 +77,13 @@ class Row {
   }
 
   /**
-   * Return the key and the value, or null for a new row that was left empty.
+   * Return the key and the value, or null for a removed row and for a new one that was left empty.
    * @returns {[string, unknown] | null}
    */
   entry() {
     const { stored, initial } = this;
     const text = this.value.value;
-    if (!stored && !this.key.value && !text) return null;
+    if (this.removed || (!stored && !this.key.value && !text)) return null;
     const keptKey = stored && this.key.value === initial.key;
     const key = keptKey ? stored[0] : this.key.value.trim();
     if (!key && !keptKey) throw new Error("Every value needs a key.");
@@ -92,11 +111,7 @@ export class Rows {
 
   /** @param {[string, unknown] | null} stored */
   add(stored) {
-    const row = new Row(stored, () => {
-      this.rows.delete(row);
-      row.element.remove();
-      this.addButton.focus();
-    });
+    const row = new Row(stored);
     this.rows.add(row);
     this.element.append(row.element);
     return row;
@@ -104,7 +119,7 @@ export class Rows {
 
   /** Return a text that differs whenever a field has changed. */
   fingerprint() {
-    return JSON.stringify([...this.rows].map((row) => [row.key.value, row.value.value, row.type.value]));
+    return JSON.stringify([...this.rows].map((row) => [row.key.value, row.value.value, row.type.value, row.removed]));
   }
 
   data() {

@@ -5,7 +5,7 @@ import * as api from "../api.js";
 import { fill, h } from "../dom.js";
 import { dateTime, duration } from "../format.js";
 import { Place } from "../kv.js";
-import { go } from "../navigation.js";
+import { go, repeat } from "../navigation.js";
 import * as session from "../session.js";
 import { VERBATIM, actionButton, announce, badge, copyButton, empty, facts, form, heading, table } from "../widgets.js";
 
@@ -49,7 +49,35 @@ function permissionForm() {
   return form(check, h("div", { class: "inline" }, path, h("button", {}, "Check")), result);
 }
 
-export async function mePage() {
+/**
+ * Show how long a token is valid, and keep that current.
+ * @param {{ttl: number, expire_time: string}} own
+ * @param {AbortSignal} left
+ */
+function timeLeft({ ttl, expire_time }, left) {
+  const end = Date.now() + ttl * 1000;
+  const shown = h("span");
+  const draw = () => {
+    const seconds = Math.round((end - Date.now()) / 1000);
+    shown.textContent = seconds > 0 ? `${duration(seconds)}, until ${dateTime(expire_time)}` : `None since ${dateTime(expire_time)}`;
+  };
+  draw();
+  repeat(1000, left, draw);
+  return shown;
+}
+
+/**
+ * Return the sentence about what signing out does to the token.
+ * @param {string} type
+ * @param {boolean} fromLogin
+ */
+function afterSignOut(type, fromLogin) {
+  if (type === "batch") return "Signing out cannot revoke this token, because it is a batch token. It is valid until it expires.";
+  return fromLogin ? "Signing out revokes this token, also where you have pasted it." : "Signing out does not revoke a token that you entered.";
+}
+
+/** @param {import("../navigation.js").Route} route */
+export async function mePage({ left }) {
   const { token, fromLogin } = /** @type {session.Session} */ (session.current());
   const own = await api.orNull(api.read("auth/token/lookup-self"), 403);
   const copy = copyButton("token", token, "Copy token");
@@ -58,7 +86,12 @@ export async function mePage() {
   const entity = own.entity_id ? await api.orNull(api.read(`identity/entity/id/${own.entity_id}`), 403, 404) : null;
   const errors = h("div", { class: "errors" });
   const renew = async () => {
-    const { auth } = await api.request("POST", "auth/token/renew-self");
+    const before = await api.read("auth/token/lookup-self");
+    const { auth, warnings } = await api.request("POST", "auth/token/renew-self");
+    // At the maximum TTL, the server reports success with a warning.
+    if (warnings?.length && auth.lease_duration <= before.ttl + 1) {
+      throw new Error("This token cannot be extended, because it has reached its maximum lifetime. Sign in again for a new one.");
+    }
     announce(`Your token is valid for ${duration(auth.lease_duration)}`);
     go();
   };
@@ -67,13 +100,13 @@ export async function mePage() {
     errors,
     facts([
       ["Signed in as", own.display_name],
-      ["Time left", own.expire_time ? `${duration(own.ttl)}, until ${dateTime(own.expire_time)}` : "This token does not expire"],
-      ["Uses left", own.num_uses ? Math.max(own.num_uses, 0) : null],
+      ["Time left", own.expire_time ? timeLeft(own, left) : "This token does not expire"],
+      ["Uses left at this lookup", own.num_uses ? Math.max(own.num_uses, 0) : null],
       ["Policies", badges([...new Set([...(own.policies ?? []), ...(own.identity_policies ?? [])])].sort())],
       ["Entity", entity?.name ?? (own.entity_id || null)],
       ["Groups", entity && badges(await groupNames(entity.group_ids ?? []))],
     ]),
-    fromLogin && h("p", { class: "hint" }, "Signing out revokes this token, also where you have pasted it."),
+    h("p", { class: "hint" }, afterSignOut(own.type, fromLogin)),
     h("h2", {}, "What may I do?"),
     permissionForm(),
   ];

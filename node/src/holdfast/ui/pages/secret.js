@@ -78,7 +78,7 @@ export async function secretPage(place, newest, wanted) {
   const undelete = (/** @type {number} */ version) => place.undelete(version).then(() => (announce("Undeleted"), go()));
   const buttons = data ? [
     !older && may(place.at("data"), "delete") && h("button", { type: "button", click: () => deleteDialog(place, newest) }, "Delete"),
-    h("button", { type: "button", click: () => shareDialog(place, metadata?.version) }, "Share"),
+    h("button", { type: "button", click: () => shareDialog(place, { data, metadata: metadata ?? null }, older) }, "Share"),
     older ? edit("Restore this version", wanted) : edit("Edit"),
   ] : [
     metadata && !metadata.destroyed && may(place.at("undelete"), "update") && actionButton("Undelete", errors, () => undelete(metadata.version)),

@@ -4,7 +4,7 @@
 import * as api from "../api.js";
 import { fill, h } from "../dom.js";
 import { dateTime } from "../format.js";
-import { guardChanges, href } from "../navigation.js";
+import { guardChanges, href, setAddress } from "../navigation.js";
 import { VERBATIM, copyable, dialog, field, form, heading, hiddenValues, notice, submit } from "../widgets.js";
 
 const LIFETIMES = { "10m": "10 minutes", "1h": "1 hour", "24h": "1 day", "168h": "7 days" };
@@ -12,13 +12,14 @@ const LIFETIMES = { "10m": "10 minutes", "1h": "1 hour", "24h": "1 day", "168h":
 /**
  * Open the dialog that wraps a secret. The wrapping token is not part of the link, so it stays out of the browser's history.
  * @param {import("../kv.js").Place} place
- * @param {number} [version]
+ * @param {import("../kv.js").Stored} shown
+ * @param {boolean} older
  */
-export function shareDialog(place, version) {
+export function shareDialog(place, shown, older) {
   dialog(`Share ${place.path}`, (close) => {
     const lifetime = h("select", {}, Object.entries(LIFETIMES).map(([value, text]) => h("option", { value, selected: value === "1h" }, text)));
     const wrap = async () => {
-      const token = await place.wrap(version, lifetime.value);
+      const token = await place.wrap(shown, older, lifetime.value);
       fill(body,
         h("p", {}, "Send the recipient this address and this one-time token."),
         copyable("address", `${location.origin}/ui/${href("unwrap")}`),
@@ -54,6 +55,7 @@ export function unwrapPage() {
     if (!origin) throw new Error("This token has expired, is mistyped, or was opened already. If not by you, tell the sender.");
     const response = await api.request("POST", "sys/wrapping/unwrap", { token });
     guardChanges(() => page.isConnected);
+    if (page.isConnected) setAddress(href("unwrap", "opened")); // The browser ignores a link to the address that it shows.
     page.className = "stack";
     fill(page,
       heading("Shared secret"),

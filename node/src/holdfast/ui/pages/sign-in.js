@@ -4,7 +4,7 @@
 import * as api from "../api.js";
 import { fill, h } from "../dom.js";
 import * as login from "../login.js";
-import { go, href } from "../navigation.js";
+import { go, href, repeat } from "../navigation.js";
 import { VERBATIM, field, form, notice, playbook, submit } from "../widgets.js";
 
 /** @param {HTMLInputElement} input */
@@ -59,14 +59,18 @@ const METHODS = [
   { name: "Token", types: [], form: tokenForm },
 ];
 
-/** Return the sign-in page. It begins with the first method that has a mount with listing_visibility "unauth". */
-export async function signInPage() {
+/**
+ * Return the sign-in page. It begins with the first method that has a mount with listing_visibility "unauth".
+ * @param {AbortSignal} left
+ */
+export async function signInPage(left) {
   const mounts = await api.read("sys/internal/ui/mounts", { token: "", timeout: 5 }).then((found) => found.auth, (error) => {
     if (error instanceof api.Redirected && error.active) location.replace(`${error.active}/ui/${location.hash}`);
     return {};
   });
   const noLeader = !(await api.hasLeader().catch(() => true)) &&
     notice("problem", h("p", {}, "The cluster has no leader, so nobody can sign in. An operator can find the cause:"), playbook("status"));
+  if (noLeader) repeat(3000, left, () => api.hasLeader().then((found) => (noLeader.hidden = found), () => {}));
   const listed = (/** @type {string[]} */ types) =>
     types.flatMap((type) => Object.keys(mounts).filter((path) => mounts[path].type === type)).map((path) => path.slice(0, -1));
   const first = METHODS.find(({ types }) => listed(types).length) ?? METHODS[2];

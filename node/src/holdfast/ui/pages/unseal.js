@@ -3,12 +3,14 @@
 
 import * as api from "../api.js";
 import { h } from "../dom.js";
-import { go } from "../navigation.js";
-import { VERBATIM, announce, field, form, playbook, submit } from "../widgets.js";
+import { go, repeat } from "../navigation.js";
+import { VERBATIM, actionButton, announce, field, form, playbook, submit } from "../widgets.js";
 
 /** @typedef {{initialized: boolean, sealed: boolean, migration: boolean, recovery_seal: boolean, t: number, progress: number}} Seal */
 
 const REFRESH_MS = 3000;
+// One of several keys has 33 bytes. The server would count a shorter one, and fail only at the last key.
+const WHOLE_KEY = /^([\da-f]{66}|(?![\da-f]+$)[a-z\d+/]{44})$/i;
 
 /**
  * Return the title, the explanation and the playbook for a server that unseal keys cannot unseal here, or null.
@@ -29,6 +31,12 @@ function withoutKeys(seal) {
 export function unsealPage(seal, left) {
   const bar = h("progress", { "aria-label": "Unseal keys entered" });
   const progress = h("p", { "aria-live": "polite" });
+  const errors = h("div", { class: "errors" });
+  const reset = async () => {
+    update(await api.request("POST", "sys/unseal", { body: { reset: true }, token: "" }));
+    announce("Every key holder must enter their key again");
+  };
+  const again = actionButton("Start again", errors, reset);
   const update = (/** @type {Seal} */ now) => {
     if (left.aborted) return;
     if (!now.sealed) announce("The server is unsealed");
@@ -36,10 +44,10 @@ export function unsealPage(seal, left) {
     const text = `Unseal keys entered: ${now.progress} of ${now.t}`;
     if (progress.textContent !== text) progress.textContent = text;
     [bar.max, bar.value] = [now.t || 1, now.progress];
+    again.hidden = !now.progress;
   };
   const refresh = () => api.request("GET", "sys/seal-status", { token: "" }).then(update, () => {});
-  const timer = setInterval(refresh, REFRESH_MS);
-  left.addEventListener("abort", () => clearInterval(timer));
+  repeat(REFRESH_MS, left, refresh);
   update(seal);
 
   const key = h("input", { type: "password", required: true, "data-focus": true, ...VERBATIM });
@@ -48,6 +56,9 @@ export function unsealPage(seal, left) {
     key.value = "";
     if (!/^[\w+/=]+$/.test(body.key)) throw new Error("This is not an unseal key. Enter one key, in base64 or hexadecimal.");
     const before = await api.request("GET", "sys/seal-status", { token: "" });
+    if (before.t > 1 && !WHOLE_KEY.test(body.key)) {
+      throw new Error("This is not a whole unseal key, so it was not sent. A key has 44 characters in base64, or 66 in hexadecimal.");
+    }
     const after = await api.request("POST", "sys/unseal", { body, token: "" }).finally(refresh).catch(async (error) => {
       const wasLast = api.hasStatus(error, 400, 500) && before.progress === before.t - 1;
       if (wasLast && !(await api.request("GET", "sys/seal-status", { token: "" })).progress) {
@@ -63,6 +74,8 @@ export function unsealPage(seal, left) {
     h("p", { class: "hint" }, `Each key holder enters one unseal key. The keys unseal only the server at ${location.host}.`),
     h("div", {}, progress, bar),
     form(send, field("Unseal key", key), submit("Unseal")),
+    again,
+    errors,
   ];
   return h("div", { class: "narrow" }, h("section", { class: "card panel" }, content));
 }
