@@ -415,6 +415,51 @@ def test_a_save_does_not_silently_undo_a_deletion(page: Page, server: Server, se
 
 
 @pytest.mark.gate
+def test_a_save_over_a_deleted_version_says_what_it_replaces(page: Page, server: Server) -> None:
+    write(server, "secret/metadata/single", max_versions=1)
+    write(server, "secret/data/single", data={"k": "old", "host": "old"})
+    sign_in(page, server, "edit/secret/single")
+    set_value(page, "k", "mine")
+    write(server, "secret/data/single", data={"k": "old", "host": "theirs"})
+    assert server.request("DELETE", "secret/data/single").status == 204
+    press(page, "Save")
+    alert = page.get_by_role("alert")
+    expect(alert).to_contain_text("Somebody has changed this secret and then deleted it")
+    replaces = "Saving stores only the keys on this page, in place of the deleted ones. No version is kept"
+    expect(alert).to_contain_text(replaces)
+
+    page.on("dialog", lambda dialog: dialog.accept())
+    press(page, "Cancel")
+    press(page, "Write a new version")
+    expect(page.get_by_role("main")).to_contain_text(replaces)
+    visit(page, "edit/secret/", "New secret in secret/")
+    page.get_by_label("Name").fill("single")
+    page.get_by_label("Key", exact=True).fill("other")
+    press(page, "Save")
+    expect(alert).to_contain_text(f"its newest version is deleted. {replaces}")
+
+
+@pytest.mark.gate
+@pytest.mark.parametrize(("mount", "path"), [("secret", "secret/data/typed-merge"), ("plain", "plain/typed-merge")])
+def test_a_merge_tells_values_of_different_types_apart(page: Page, server: Server, mount: str, path: str) -> None:
+    def store(data: dict[str, object]) -> None:
+        write(server, path, **({"data": data} if mount == "secret" else data))
+
+    store({"big": 2**53, "flag": False, "nested": {"a": 1}, "none": None, "port": "5432", "ratio": 1.0})
+    sign_in(page, server, f"edit/{mount}/typed-merge")
+    page.get_by_role("group", name="port").get_by_label("Type").select_option("JSON")
+    page.get_by_role("group", name="none").get_by_role("button", name="Remove").click()
+    set_value(page, "nested", '{"a": 2}')
+    theirs = {"big": 2**53 + 1, "flag": "false", "__proto__": [None], "ratio": 1.0}
+    store(theirs | {"nested": {"a": 1, "b": 1}, "none": "null", "port": "5432"})
+    press(page, "Save")
+    expect(page.get_by_role("alert")).to_contain_text("You both changed: nested, none.")
+    press(page, "Save mine anyway")
+    expect(page.get_by_role("link", name="Edit")).to_be_visible()
+    assert stored(server, path) == theirs | {"nested": {"a": 2}, "port": 5432}
+
+
+@pytest.mark.gate
 def test_actions_on_an_outdated_page_fail(page: Page, server: Server) -> None:
     write(server, "secret/data/stale", data={"k": "seen"})
     sign_in(page, server, "secrets/secret/stale")

@@ -46,6 +46,16 @@ async function whatIsKept(secret) {
 }
 
 /**
+ * Return the sentences about saving over a deleted version, or nothing if there is none that could be undeleted.
+ * @param {Place} secret
+ * @param {Stored | null} newest
+ */
+async function overDeleted(secret, newest) {
+  if (!newest?.metadata || newest.data || newest.metadata.destroyed) return "";
+  return `Saving stores only the keys on this page, in place of the deleted ones. ${await whatIsKept(secret)}`;
+}
+
+/**
  * Return the reason why a secret was not saved, and what saving it as a whole would do.
  * @param {Place} secret
  * @param {Stored | null} before
@@ -54,7 +64,12 @@ async function whatIsKept(secret) {
 async function replacementText(secret, before, found) {
   const link = h("a", { href: href("secrets", secret.path) }, secret.path);
   if (found === undefined) return [`You may not read ${secret.path}. If it exists, saving replaces all its keys. `, await whatIsKept(secret)];
-  if (!found?.data) return before ? ["Somebody has deleted this secret since you opened it."] : [link, " exists already, but its newest version is deleted."];
+  if (!found?.data) {
+    const effect = await overDeleted(secret, found);
+    if (!before) return [link, " exists already, but its newest version is deleted. ", effect];
+    const changed = found && found.metadata?.version !== before.metadata?.version;
+    return [`Somebody has ${changed ? "changed this secret and then deleted it" : "deleted this secret"} since you opened it. `, effect];
+  }
   const cause = before ? ["Somebody has changed ", link, " since you opened it."] : [link, " exists already."];
   return [...cause, ` Replacing it removes all its keys: ${Object.keys(found.data).join(", ")}. `, await whatIsKept(secret)];
 }
@@ -138,12 +153,14 @@ export async function editPage({ path, query, left }) {
     if (!left.aborted) go(href("secrets", secret.path));
   };
 
+  const warning = version > 0 && before?.data
+    ? `Saving replaces all keys of the newest version: ${Object.keys(before.data).join(", ")}. ${await whatIsKept(place)}`
+    : await overDeleted(place, before);
   return [
     breadcrumbs(place),
     heading(place.isFolder ? `New secret in ${place.path}` : `${before ? "Edit" : "Create"} ${place.path}`),
     before?.metadata && h("p", { class: "hint" }, version > 0 && `These are the keys of version ${version}. `, "Saving creates a new version."),
-    version > 0 && before?.data &&
-      notice("warning", `Saving replaces all keys of the newest version: ${Object.keys(before.data).join(", ")}. ${await whatIsKept(place)}`),
+    warning && notice("warning", warning),
     form(() => save(place.isFolder ? named(place, name.value) : place, before),
       fields,
       conflict,
