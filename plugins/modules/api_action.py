@@ -19,7 +19,10 @@ extends_documentation_fragment:
   - holdfast.raft._attributes.info_module
 """
 
-EXAMPLES = "# Only the playbooks call it."
+EXAMPLES = r"""
+# Only the playbooks call it.
+[]
+"""
 
 RETURN = r"""
 msg:

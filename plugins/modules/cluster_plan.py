@@ -38,7 +38,10 @@ options:
     default: {}
 """
 
-EXAMPLES = "# Only the playbooks call it."
+EXAMPLES = r"""
+# Only the playbooks call it.
+[]
+"""
 
 RETURN = "# plugin_utils/_plan/plan.py and the plan.py of each feature describe the keys."
 

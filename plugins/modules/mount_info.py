@@ -26,7 +26,10 @@ options:
     default: false
 """
 
-EXAMPLES = "# Only the playbooks call it."
+EXAMPLES = r"""
+# Only the playbooks call it.
+[]
+"""
 
 RETURN = r"""
 mounts:

@@ -55,7 +55,10 @@ options:
     type: dict
 """
 
-EXAMPLES = "# Only the playbooks call it."
+EXAMPLES = r"""
+# Only the playbooks call it.
+[]
+"""
 
 RETURN = r"""
 """

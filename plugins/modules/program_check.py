@@ -26,7 +26,10 @@ options:
     elements: dict
 """
 
-EXAMPLES = "# Only the playbooks call it."
+EXAMPLES = r"""
+# Only the playbooks call it.
+[]
+"""
 
 RETURN = r"""
 replaced:

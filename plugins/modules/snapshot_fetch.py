@@ -63,7 +63,10 @@ options:
     type: str
 """
 
-EXAMPLES = "# Only the playbooks call it."
+EXAMPLES = r"""
+# Only the playbooks call it.
+[]
+"""
 
 RETURN = r"""
 file:

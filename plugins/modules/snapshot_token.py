@@ -38,7 +38,10 @@ options:
     default: created
 """
 
-EXAMPLES = "# Only the playbooks call it."
+EXAMPLES = r"""
+# Only the playbooks call it.
+[]
+"""
 
 RETURN = r"""
 client_token:
