@@ -106,7 +106,7 @@ def test_cluster(cluster: Cluster, tmp_path: Path) -> None:
     assert (state["Healthy"], state["FailureTolerance"], state["Servers"]["n0"]["ID"]) == (True, 1, "n0")
     assert "healthy" not in state
     assert len(json.loads(third("operator", "members", "-format=json").stdout)["Nodes"]) == 3
-    assert set(state["servers"]) == {"n0", "n1", "n2"}
+    assert set(state["Servers"]) == {"n0", "n1", "n2"}
 
     # snapshot through a standby's redirect, by both clients
     target = tmp_path / "backup.snap"

@@ -313,7 +313,7 @@ def test_hello_with_another_name_or_cluster(host: Host, says: str, cluster: str,
     [
         (RAFT, b"", "not a hello"),
         (HELLO, b"\xc1", "not msgpack"),
-        (HELLO, msgpack.packb([1, "n3", "cl", "", "", ""]), "before the first release"),
+        (HELLO, msgpack.packb([1, "n3", "cl", "", "", ""]), "upgrade the peer"),
         (HELLO, msgpack.packb(["2", "n3", "cl", "", "", ""]), "unknown form"),
         (HELLO, msgpack.packb([t.FORMAT, "n3", 7, "", "", ""]), "wrong type"),
         (HELLO, bytes(70_000), "frame of 70000 bytes"),
