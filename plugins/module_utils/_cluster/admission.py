@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What can go wrong once the leader has admitted a server. No I/O.
+"""The faults of a join after the leader has admitted the server. No I/O.
 
 An empty server does not tell its cluster address, so neither fault can be foreseen.
 """

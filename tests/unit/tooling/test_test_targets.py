@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How `make test` and `make test-slow` treat failures and skips."""
+"""Tests of failures and skips in `make test` and `make test-slow`."""
 
 from __future__ import annotations
 

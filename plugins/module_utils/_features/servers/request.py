@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What a run intends to do, as the input of the checks in preflight.py."""
+"""The hosts and settings of a run, as the input of the checks in preflight.py."""
 
 from __future__ import annotations
 

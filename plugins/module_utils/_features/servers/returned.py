@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Whether the servers of OpenBao or Vault that were sealed or stopped have the current data key."""
+"""The check of the data key on servers of OpenBao or Vault that were sealed or stopped."""
 
 from __future__ import annotations
 

@@ -11,7 +11,6 @@ from ..restore.plan import RestorePlan
 
 
 class MigrationPlan(RestorePlan, total=False):
-    old_home: str  # the old cluster's directory on the controller
     audit_devices: Options  # those that the new cluster's hosts must be able to use
     target_types: dict[str, list[str]]  # the new cluster's plugins, by kind
     known_secrets: Options | None  # the number of secrets and the large ones, if the trial has read them

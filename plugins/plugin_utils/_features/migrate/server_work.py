@@ -17,7 +17,7 @@ from ....module_utils._features.migrate import target, tls12
 
 
 class NewCluster(t.NamedTuple):
-    """What a restore would destroy in a cluster, the types that it can mount, and its listeners' answers to TLS 1.2."""
+    """The new cluster's contents, the types that it can mount, and its listeners' responses to TLS 1.2."""
 
     contents: list[str]
     types: dict[str, list[str]]

@@ -26,7 +26,7 @@ def both_clusters(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Migr
     if error := rules.inventory_error(old, as_restore(inputs, old)):
         raise RaftError(error)
     jobs.check_home(old, run_module)
-    return {"old_plan": dict(old.described()), "old_home": old.paths.home, "all_hosts": [*inputs.wanted, *old.wanted]}
+    return {"old_plan": dict(old.described()), "all_hosts": [*inputs.wanted, *old.wanted]}
 
 
 def plan_token(inputs: RunInputs, run_module: RunModule, plan: MigrationPlan) -> MigrationPlan:
