@@ -11,6 +11,7 @@ from framework.configurations import PASSWORD, RULES, absent, apply, entry, sett
 from framework.products import IS_OPENBAO, LIVE, PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import objects, run
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
 warnings = configurations.warnings
@@ -189,3 +190,22 @@ if IS_OPENBAO:
             server.call("team/sys/mounts/extra", type="kv")
             result = apply(server, *entries, check=True, show_drift=True, token=reader)
             assert [item["path"] for item in result["drift"]] == ["team/sys/mounts/extra"]
+
+
+def test_many_objects_are_read_once_and_give_the_same_results(server, monkeypatch):
+    policies = [entry(f"sys/policies/acl/p{number}", policy=RULES) for number in range(run.BULK_FROM)]
+    entries = [*configuration(), *policies]
+    settles(server, *entries)
+    reader, _writer = tokens_for(server, entries[:-1])
+    with pytest.raises(ModuleFailed, match=f"no policy of this token allows to read {entries[-1]['path']}"):
+        apply(server, *entries, check=True, token=reader)
+
+    server.call("sys/policies/acl/p1", policy=RULES.replace("web", "other"))
+    server.call("auth/approle/role/web", token_num_uses=3)
+    compared = []
+    compare = objects.compare
+    monkeypatch.setattr(objects, "compare", lambda *given: compared.append(given[2].path) or compare(*given))
+    result = apply(server, *entries, entry("sys/policies/acl/new", policy=RULES), check=True, show_drift=True)
+    assert sorted(result["written"]) == ["sys/policies/acl/new", "sys/policies/acl/p1"]
+    assert result["summary"][-1] == "drift: auth/approle/role/web has undeclared fields: token_num_uses=3"
+    assert compared.count("sys/policies/acl/p2") == 1

@@ -10,14 +10,16 @@ It collects the server's warnings, explains a 403, and hides secrets that the se
 from __future__ import annotations
 
 import contextlib
+import http
 import json
 import re
 import typing as t
 from urllib.parse import unquote
 
 from ..._base import progress
-from ..._base.errors import ApiError, Forbidden
-from ..._http.client import Client, Response, Settings
+from ..._base.errors import ApiError, Forbidden, Unreachable
+from ..._base.reading import json_or_none
+from ..._http.client import Client, Response, Settings, error_of
 
 # A shorter value is hidden only in quotes. Elsewhere it is likely a part of the message, and would be given away.
 SHORTEST_HIDDEN = 6
@@ -102,6 +104,31 @@ class ConfigClient(Client):
                 return f"no policy of this token has sudo on {path}"
             return f"this token may {wanted[-1]} {path}, but not with these fields, or not without sudo"
         return f"the token must be valid, and be allowed to {' or '.join(wanted)} {path}"
+
+
+class BulkClient(ConfigClient):
+    """A client for very many reads, which takes a fraction of the processor time. Close it afterwards.
+
+    A read that neither finds an object nor its absence is sent again as usual. That follows redirects, waits for rate
+    limits and explains errors.
+    """
+
+    def __init__(self, url: str, settings: Settings) -> None:
+        super().__init__(url, settings, [], {})
+        self._connection = self.bulk_connection()
+
+    def get(self, path: str, ok: t.Sequence[int] = (200,)) -> Response:
+        with contextlib.suppress(OSError, Unreachable):
+            response = self._connection.request("GET", path, None)
+            body = json_or_none(response.content)
+            if response.status in ok and isinstance(body, dict):
+                return Response(response.status, body)
+            if response.status == http.HTTPStatus.NOT_FOUND and response.status not in ok:
+                raise error_of(response.status, self._where(path), response.content)
+        return super().get(path, ok)
+
+    def close(self) -> None:
+        self._connection.close()
 
 
 def _quoted_forms(secret: str) -> set[str]:

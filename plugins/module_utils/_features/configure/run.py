@@ -19,13 +19,14 @@ from ..._cluster.workers import for_each
 from ..._http.client import Client
 from . import accessors, ca, drift, identity, misplaced, mounts, objects, permissions, pruning, spelling, writing
 from .change import Change
-from .client import ConfigClient
+from .client import BulkClient, ConfigClient
 from .entries import POLICIES, Configuration, Entry, suggestion
 from .new_ca import NewCa
 from .record import Record
 from .write_only import WriteOnlyValues
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
+BULK_FROM = 100  # With this many objects, the reads take most of a run's processor time.
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
 REPLACE_ADVICE = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
 
@@ -55,6 +56,7 @@ class Run:
         self._record = Record(client, table)
         self._values = WriteOnlyValues(self._record, wanted, table)
         self._declared = {entry.path: entry for entry in wanted.entries}
+        self._comparisons: list[Change] = []  # Those of the latest reads of all objects.
 
     def plan(self) -> list[Change]:
         """Return the changes that are due, in their order. Raise RaftError if one of them cannot be made."""
@@ -124,8 +126,9 @@ class Run:
         if not mounts.sees_all(self.client):
             raise RaftError("this token cannot see all mounts, to find drift; give it read on sys/mounts and sys/auth")
         self._table = table
-        comparisons = self._compare_objects(mounts.after(table, self.entries))
-        return drift.of_mounts(self._mounts, table) + drift.of_objects(self.client, comparisons, table)
+        if self.done:
+            self._compare_objects(mounts.after(table, self.entries))
+        return drift.of_mounts(self._mounts, table) + drift.of_objects(self.client, self._comparisons, table)
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""
@@ -327,16 +330,23 @@ class Run:
         """
         entries = self._objects
 
-        def compare_share(first: int) -> list[Change]:
-            client = ConfigClient(self.client.url, self.client.settings, [], {}) if first else self.client
+        def compare_with(client: Client, first: int) -> list[Change]:
             return [self._settled(self._compare(client, entry, table), table) for entry in entries[first::count]]
+
+        def compare_share(first: int) -> list[Change]:
+            url, settings = self.client.url, self.client.settings
+            if len(entries) < BULK_FROM:
+                return compare_with(ConfigClient(url, settings, [], {}) if first else self.client, first)
+            with contextlib.closing(BulkClient(url, settings)) as client:
+                return compare_with(client, first)
 
         count = min(CONNECTIONS, len(entries) // CONNECTIONS + 1)
         changes_by_path = {}
         for share in for_each(range(count), compare_share):
             for change in share:
                 changes_by_path[change.entry.path] = change
-        return [changes_by_path[entry.path] for entry in entries]
+        self._comparisons = [changes_by_path[entry.path] for entry in entries]
+        return self._comparisons
 
     def _pruned(self, table: mounts.Table) -> list[Change]:
         """Return the deletions of undeclared objects."""
