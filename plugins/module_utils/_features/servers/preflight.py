@@ -50,6 +50,11 @@ ELECTION_WAIT_S = 15.0
 
 def preflight(module: Caller, request: Request) -> Preflight:
     """Return the work of a run, and change nothing. Raise Refused if the run could not complete."""
+    return check_run(module, request).result()
+
+
+def check_run(module: Caller, request: Request) -> PlannedRun:
+    """Make the checks of `preflight`, without the requests for its result."""
     module_base.mask(module, filter(None, [request.audit_devices]))
     installation.check_libraries()
     run = PlannedRun(module, request)
@@ -76,7 +81,7 @@ def preflight(module: Caller, request: Request) -> Preflight:
         run.check_audit()
         run.read_data_format()
         run.check_joins_and_restarts()
-    return run.result()
+    return run
 
 
 class PlannedRun:
