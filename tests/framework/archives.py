@@ -10,6 +10,8 @@ import shutil
 import subprocess
 import sys
 
+from holdfast import __version__
+
 from framework import ROOT
 
 
@@ -18,10 +20,10 @@ def faulty_archive(home: pathlib.Path, old: str, new: str) -> str:
     return _changed_archive(home, {old: new})
 
 
-def next_format_archive(home: pathlib.Path) -> str:
+def next_format_archive(home: pathlib.Path, version: str = __version__) -> str:
     """Build an archive of an invented next data format, for which the paths of token roles are new."""
     changes = {"\nFORMAT = 7 ": "\nFORMAT = 8 ", "create/:role_name=u": "", "roles/:role_name=rud": ""}
-    return _changed_archive(home, changes)
+    return _changed_archive(home, {**changes, f'"{__version__}"': f'"{version}"'})
 
 
 def _changed_archive(home: pathlib.Path, changes: dict[str, str]) -> str:

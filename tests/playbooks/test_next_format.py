@@ -21,9 +21,10 @@ def test_an_upgrade_stays_unfinished_until_a_widened_policy_is_accepted(tmp_path
         for name, path in (("ci", "auth/token/*"), ("maker", "auth/token/create*")):
             policy = {"policy": f'path "{path}" {{ capabilities = ["create", "update"] }}'}
             cluster.session().put(f"{cluster.url('n1')}/v1/sys/policies/acl/{name}", json=policy).raise_for_status()
-        cluster.archive = next_format_archive(tmp_path / "release")
+        cluster.archive = next_format_archive(tmp_path / "release", "9.0.0")
         for options in ((), finish):
             output = cluster.play("upgrade", *options).output
+            assert ("once you will not need a rollback" in output) == (not options)
             assert "the rule for auth/token/* allows update on auth/token/roles/:role_name" in output
             assert "gives the policy maker new rights:" in output
             assert "holdfast_accept_policies=ci" in output

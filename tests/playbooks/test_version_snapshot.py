@@ -42,7 +42,7 @@ def test_a_postponed_change_is_saved_by_the_restart(built_cluster, new_version):
     output, snapshots = play(built_cluster, "rolling_restart", new_version)
     assert len(snapshots) == 1
     assert f"version: {CHANGE}" in output
-    assert "holdfast_finish_upgrade=true" in output
+    assert "holdfast_finish_upgrade=true" not in output, "the new version has the same data format"
     assert play(built_cluster, "build", new_version)[1] == snapshots
 
 

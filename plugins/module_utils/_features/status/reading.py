@@ -10,6 +10,7 @@ from ..._base.results import ClusterInfo, NodeStatus
 from ..._cluster import module_base
 from ..._cluster.key_checks import stored_keys
 from ..._cluster.module_base import Caller
+from ..._cluster.session import RAFT
 from ..._http.client import Client
 from . import info, mounts
 
@@ -44,6 +45,12 @@ def read_cluster(
 def read_statuses(caller: Caller) -> list[NodeStatus]:
     """Return only the status of each address."""
     return info.read_statuses(caller.params["url"], module_base.settings_of(caller, needs_token=False))
+
+
+def has_newer_format(caller: Caller) -> bool:
+    """Return whether a server of holdfast knows a newer data format than the one that its cluster writes."""
+    status = module_base.cluster_of(caller).leader().get(f"{RAFT}/upgrade").data
+    return any(highest > status["format"] for highest in status["servers"].values())
 
 
 def _token_hint(caller: Caller, token: str | None) -> str:

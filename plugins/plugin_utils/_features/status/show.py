@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import functools
 import glob
@@ -27,6 +28,7 @@ from ....module_utils._features.status import audit
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.finding import Finding, Shell
+from ....module_utils._features.status.reading import has_newer_format
 from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.probing import Check
 from ....module_utils._http.proxy.connect import has_routes
@@ -88,6 +90,9 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
     keys += due.lines
     run = run_facts(inputs, plan, wrote_shell=bool(shell or inputs.result.get("wrote_shell")))
+    if summary.upgraded(info, run) and not run.finished and not outage(evidence):
+        with contextlib.suppress(RaftError):  # Without an answer, the report suggests finishing the upgrade.
+            run = dataclasses.replace(run, finished=not run_module(has_newer_format))
     unchecked = _unchecked(inputs, plan, evidence, tried_hosts)
     if inputs.playbook.diagnoses:
         keys = []  # The playbook status gives no advice on backups.
