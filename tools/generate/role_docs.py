@@ -51,7 +51,7 @@ The tables below group the variables by task: {tasks}.
 Another table has their [types and playbooks](#types-and-playbooks).
 
 Unless its row says otherwise, a variable belongs to the whole cluster.
-A run [warns if the hosts disagree](operate/several-clusters.md#variables-of-the-whole-cluster).
+A run [stops if the hosts disagree](operate/several-clusters.md#variables-of-the-whole-cluster).
 
 The playbooks reject a wrong type before they change anything.
 They and the roles also reject a name that resembles one of ours, and a misspelt key in one of our dictionaries.
