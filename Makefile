@@ -107,7 +107,8 @@ $(BIN)/.plays: requirements/dev.txt $(OTHER_PYTHON)
 	@echo "Setting up Ansible in $(VENV), once"
 	@"$(VENV_PYTHON)" -m venv $(VENV)
 	@$(if $(filter command,$(origin PYTHON)),touch $(CHOSEN_ON_COMMAND_LINE))
-	@$(PIP) install -c requirements/dev.txt ansible-core requests cryptography $(OR_BLAME_PYTHON)
+	@# After an update of the checkout, the installed server still has its old pins. The next rule replaces it.
+	@$(PIP) install --no-warn-conflicts -c requirements/dev.txt ansible-core requests cryptography $(OR_BLAME_PYTHON)
 	@touch $@
 
 # Install the command-line program, .venv/bin/holdfast.

@@ -41,7 +41,7 @@ class Key:
     def sign(self, claims: dict[str, Any], **header: Any) -> str:
         """Return a token with the claims that are not None."""
         payload = json.dumps({name: value for name, value in claims.items() if value is not None}).encode()
-        return jwt.PyJWS().encode(payload, self._private, "ES256", {"kid": self.id, **header})
+        return jwt.PyJWS().encode(payload, jwt.Key.load(self._private, "ES256"), "ES256", {"kid": self.id, **header})
 
 
 class Fake:

@@ -52,7 +52,7 @@ class BusyClients:
 
     def log_in_as_job(self, side: Side) -> str:
         claims = {"sub": str(uuid.uuid4()), "aud": "ci", "g": ["jobs"], "iat": int(time.time())}
-        login = side.call("POST", "auth/ci/login", role="job", jwt=jwt.encode(claims, self._key, "ES256"))
+        login = side.call("POST", "auth/ci/login", role="job", jwt=jwt.encode(claims, jwt.Key.load(self._key, "ES256")))
         return login["auth"]["client_token"]
 
     def _log_in_as_pod(self) -> str:

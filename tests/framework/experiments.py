@@ -243,7 +243,8 @@ def logins(server: Api) -> Results:
         server.call(
             f"auth/jwt/role/r{number}", **{"role_type": "jwt", "user_claim": "sub", "bound_subject": "s", **role}
         )
-        token = jwt.encode({"sub": "s", "iat": int(time.time()), "exp": int(time.time()) + 600, **claims}, KEY, "ES256")
+        common = {"sub": "s", "iat": int(time.time()), "exp": int(time.time()) + 600}
+        token = jwt.encode({**common, **claims}, jwt.Key.load(KEY, "ES256"))
         yield name, works(server, "auth/jwt/login", role=f"r{number}", jwt=token)
     server.call("auth/approle/role/r", secret_id_ttl=60, secret_id_num_uses=1, token_bound_cidrs=ELSEWHERE)
     for field, value in {"ttl": 600, "num_uses": 5, "token_bound_cidrs": ["10.0.0.0/8"]}.items():

@@ -151,7 +151,7 @@ class Team:
     def jwt(self, claims):
         now = int(time.time())
         return jwt.encode(
-            {**claims, "sub": "job", "aud": "production", "iat": now, "exp": now + 600}, self.key, "ES256"
+            {**claims, "sub": "job", "aud": "production", "iat": now, "exp": now + 600}, jwt.Key.load(self.key, "ES256")
         )
 
     def token(self):

@@ -173,7 +173,7 @@ def use_logins(client: hvac.Client) -> dict[str, dict[str, str]]:
     return {
         "auth/approle/login": {"role_id": role_id, "secret_id": secret_id},
         "auth/userpass/login/ann": {"password": "example"},
-        "auth/jwt/login": {"role": "ci", "jwt": jwt.encode(claims, key, "ES256")},
+        "auth/jwt/login": {"role": "ci", "jwt": jwt.encode(claims, jwt.Key.load(key, "ES256"))},
     }
 
 

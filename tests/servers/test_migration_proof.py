@@ -86,7 +86,8 @@ def certificate() -> str:
 
 def jwt_login(server: SingleServer, mount: str = "jwt", name: str = "job") -> Json:
     claims = {"sub": name, "aud": "ci", "groups": ["builders"], "iat": int(time.time()), "exp": int(time.time()) + 600}
-    return call(server, f"auth/{mount}/login", {"role": "r", "jwt": jwt.encode(claims, SIGNER, "ES256")})["auth"]
+    token = jwt.encode(claims, jwt.Key.load(SIGNER, "ES256"))
+    return call(server, f"auth/{mount}/login", {"role": "r", "jwt": token})["auth"]
 
 
 def enable_jwt(server: SingleServer, mount: str = "jwt", kind: str = "jwt") -> str:

@@ -158,6 +158,13 @@ def test_each_build_tool_has_an_upper_bound() -> None:
     build_system = tomllib.loads((ROOT / "node/pyproject.toml").read_text())["build-system"]
     server_tools = [Requirement(line) for line in build_system["requires"]]
     other_tools = requirements_in(BUILD_CONSTRAINTS)
-    assert {tool.name for tool in server_tools} >= {"packaging", "pathspec", "pluggy", "tomli", "trove-classifiers"}
+    needed_by_hatchling = {"packaging", "pathspec", "pluggy", "tomli", "tomlkit", "trove-classifiers"}
+    assert {tool.name for tool in server_tools} >= needed_by_hatchling
     assert {tool.name for tool in other_tools} >= {"setuptools", "wheel", "packaging", "editables"}
     assert [tool for tool in server_tools + other_tools if tool.specifier.contains("99999")] == []
+
+
+def test_ansible_starts_without_a_warning_of_the_pinned_libraries() -> None:
+    program = pathlib.Path(sys.executable).with_name("ansible-playbook")
+    done = subprocess.run([program, "--version"], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=True)
+    assert done.stderr == ""

@@ -132,7 +132,7 @@ def verified(token: str, keys: Iterable[PublicKey], algorithms: Collection[str])
     for candidate in keys:
         if not (wanted and candidate.id) or wanted == candidate.id:
             try:
-                jwt.PyJWS().decode_complete(token, candidate.key, [algorithm])
+                jwt.PyJWS().decode_complete(token, jwt.Key.load(candidate.key, algorithm), [algorithm])
             except (jwt.PyJWTError, ValueError, TypeError):  # The key may be of another type.
                 continue
             return claims

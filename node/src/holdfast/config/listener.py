@@ -90,9 +90,10 @@ def parse(label: str, block: Block, warnings: list[str], **defaults: Any) -> Lis
     if cluster_host in ("", "::"):  # The cluster port binds exactly the addresses that it is given.
         cluster_host = "" if socket.has_dualstack_ipv6() else "0.0.0.0"  # noqa: S104
     addresses["cluster_address"] = cluster_host, cluster_port
+    settings: dict[str, Any] = found | addresses | metrics
     return replace(
         Listener(),
-        **(found | addresses | metrics),
+        **settings,
         custom_response_headers=_custom_headers(block, warnings),
         proxies=_proxies(block),
     )

@@ -155,7 +155,7 @@ class ApiProtocol(HttpToolsProtocol):
             self.cycle = self._exchange = None
         super().connection_lost(exc)
 
-    def data_received(self, data: bytes) -> None:
+    def data_received(self, data: bytes) -> None:  # type: ignore[override]
         """Pass bytes from the client to the HTTP parser.
 
         If they hold many pipelined requests, parse only a few at a time.

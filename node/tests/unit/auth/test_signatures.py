@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tests of which certificates in one text give keys for JWTs."""
+"""Tests of the keys that verify JWTs."""
 
 from __future__ import annotations
 
 from datetime import UTC, datetime
 
+import jwt
 import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
@@ -42,3 +43,10 @@ def pem(name: str) -> str:
 def test_no_later_ca_of_a_chain_signs_tokens(given: str, used: str) -> None:
     found = signatures.from_pem(["".join(map(pem, given.split()))])
     assert [one.key for one in found] == [KEYS[name].public_key() for name in used.split()]
+
+
+@pytest.mark.filterwarnings("error")
+def test_a_token_is_verified_without_a_warning_of_pyjwt() -> None:
+    token = jwt.encode({"sub": "job"}, jwt.Key.load(KEYS["other"], "EdDSA"))
+    keys = signatures.from_pem([pem("root"), pem("other")])
+    assert signatures.verified(token, keys, signatures.ALGORITHMS) == {"sub": "job"}

@@ -53,6 +53,7 @@ class Requests:
             raise NotLeader(f"server {peer} is not a member of this cluster")
 
     async def _serve(self, peer: str, body: bytes) -> bytes:
+        answer: list[object]
         try:
             verb, *arguments = msgpack.unpackb(body)
             self.admit(peer)
