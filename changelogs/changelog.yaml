@@ -84,6 +84,347 @@ releases:
         name: cluster
         namespace: null
     release_date: '2026-12-24'
+  0.10.0:
+    changes:
+      breaking_changes:
+      - adopt - an OpenBao whose standbys answer reads has the difference ``disable_standby_reads``.
+        Name it in ``holdfast_accept_differences``, or set it to ``false`` in ``holdfast_node_settings``.
+      - adopt - an inventory that 0.6.0 or earlier wrote counts as different. Remove
+        it before you export again.
+      - adopt - values from a vars plugin such as sops are left out of the written
+        inventory, and named for you to copy. If you adopted a cluster with such a
+        plugin, look for decrypted values in both written files and in their history.
+      - build, grow, raft_join - No server joins OpenBao or Vault while a member's
+        stored cluster address differs from its own. Run the commands in the error,
+        or keep a stored address that works in ``holdfast_node_cluster_addr``.
+      - build, grow, rolling_restart, rotate_certificates - while a leader serves,
+        a run that changes the version stops if it cannot save a snapshot first. Give
+        it a token that may save one, or set ``holdfast_override=rollback_snapshot``.
+      - build, holdfast_node - A new ``holdfast_node_data_dir`` is refused if it is
+        a copy from before the server's last write. Stop the server first, and then
+        move its data.
+      - clean, decommission - The unseal keys and the static seal key always move
+        to ``old-keys``, unless they lie in a test cluster's ``holdfast_local_dir``.
+        To make all snapshots unreadable, delete that directory afterwards.
+      - cluster inventory - a member whose node ID, address or version looks like
+        a template is refused, because ansible-core before 2.19 would evaluate it.
+        Give that server another node ID.
+      - cluster_hosts - the option ``lock`` is gone. It needed the internal plan.
+        Use the lookup ``cluster_lock``.
+      - configure, build, api_objects - PKI and SSH roles keep the fields that their
+        entries do not declare. To reset one, declare its default. A token whose policy
+        limits the parameters must be allowed to send the stored fields.
+      - configure, build, api_objects - ``write_only`` values outside KV secrets need
+        ``create``, ``read`` and ``update`` on ``holdfast-config/record``, and once
+        ``update`` on ``sys/mounts/holdfast-config``. Add those to a restricted token's
+        policy, or use ``create_only``.
+      - configure, build, api_objects - a CA that differs from its entry fails the
+        run. Declare the values that the error names, or make a new CA with ``holdfast_config_resend_only``.
+      - configure, build, api_objects - a change to the ``data`` of a KV secret keeps
+        the stored values of its ``write_only`` keys. To replace them, name the secret
+        in ``holdfast_config_resend_only``.
+      - configure, build, api_objects - a changed ``write_only`` value is sent, and
+        an unchanged one is not, unless its path would lose it. The first run sends
+        nothing, so name each entry whose value you changed earlier in ``holdfast_config_resend_only``
+        once. Move initial passwords and generated values, such as the ``role_id``
+        of the manual's first cluster, to ``create_only``.
+      - configure, build, api_objects - a limit in a place where it has no effect,
+        such as ``max_versions`` in a mount's ``options``, is refused also if the
+        cluster has stored it. Move it to the place that the error names.
+      - configure, build, api_objects - a policy is refused if a rule that denies
+        has a template with an unknown accessor. Name the auth method by its path.
+      - configure, build, api_objects - a run fails instead of warning if a write
+        would erase an undeclared ``oidc_client_secret`` or ``token_reviewer_jwt``,
+        or resets another undeclared field. Declare that field, with an empty value
+        if you want it gone.
+      - configure, build, api_objects - a write that would send a user an empty password
+        is refused, because the server keeps the old one. Supply the password, or
+        remove it from the entry.
+      - configure, build, api_objects - an absent entry whose mount neither exists
+        nor has an entry fails the run. Correct its spelling, or remove it.
+      - configure, build, api_objects - policies are pruned only if the token may
+        read ``auth/token/lookup-self``, so that its own are spared. Give it the policy
+        ``default``.
+      - configure, export_config - on holdfast and OpenBao, pruning and the export
+        need to read the token's own policies. Give a narrow token ``read`` on ``auth/token/lookup-self``,
+        and on ``sys/policies/acl/NAME`` for each of its policies, including ``default``.
+      - decommission, recover_quorum and rebuild - a ``holdfast_confirm`` in the inventory
+        no longer confirms them. Give it with ``-e``.
+      - drill - a warning in the report begins with ``WARNING:``, as in the other
+        playbooks. Read ``warnings`` in ``holdfast_report_file`` instead of searching
+        the text.
+      - export_config, configure - the export and pruning fail if a policy of the
+        token may have shortened a list, with ``pagination_limit`` or ``list_scan_response_keys_filter_path``.
+        ``status`` and the checks before an upgrade report that as a failure too.
+        Use a token without that limit on those paths.
+      - filters - the deprecated ``argv``, ``conflicts``, ``ephemeral``, ``options``
+        and ``survey`` are removed. Write commands as lists, list servers with ``members``,
+        and leave the checks to the playbooks.
+      - holdfast_node - a PEM file on a host is refused if OpenBao or Vault would
+        skip one of its blocks. Save it as UTF-8 without a byte order mark.
+      - holdfast_node - every OpenBao since 2.5 gets ``disable_standby_reads = true``
+        unless the inventory has a value, at the price of one rolling restart. The
+        leader then serves all reads. To keep reads at standbys, first set it to ``false``
+        in ``holdfast_node_settings``. If a namespace has its own seal, the playbooks
+        stop until you have set a value.
+      - holdfast_node - only the certificates and keys of a PEM file go to a server.
+        A file with comments or other blocks is rewritten once, without a restart.
+        No step is needed.
+      - holdfast_node - the role refuses an ``https`` address without a certificate,
+        and an ``http`` address with one. Give the certificate, correct the address,
+        or set ``tls_disable`` in ``holdfast_node_listener_settings``.
+      - holdfast_node - the run fails if a server does not load its new certificate,
+        and the old files are restored. See the server's log, and run again.
+      - holdfast_node - the systemd unit of holdfast forbids swap, as that of OpenBao
+        and Vault does. The upgrade's restart applies it. Give a server that relied
+        on swap more memory first.
+      - holdfast_node - under systemd, a new socket or ``log_file`` directly in ``/tmp``
+        or ``/var/tmp`` is refused, because no other program could see it. Use a directory
+        below ``/run`` or ``/var/log``.
+      - internal modules, and copies of the collection's playbooks, may now break
+        in any release. Import the playbooks.
+      - migrate - it refuses to lock out clients that need TLS 1.2. Set ``holdfast_node_tls_min_version``
+        for the new cluster, to ``tls12`` if you have such clients and to ``tls13``
+        if not.
+      - modules - ``holdfast_api`` with an unknown key, or one that is no dictionary,
+        fails the task. Remove the keys of which 0.9.0 warns.
+      - node - After the upgrade, remove ``vault_version_override`` from Terraform's
+        provider. With ``1.14.0``, it leaves out a CA's ``key_usage`` and all name
+        constraints but ``permitted_dns_domains``, so check the CAs that declare them.
+      - node - Kubernetes auth refuses ``use_annotations_as_alias_metadata=true``,
+        which had no effect. Remove it.
+      - node - ``transit/restore`` refuses a backup whose JSON is not plain UTF-8.
+        Convert the JSON before you encode it.
+      - node - ``version`` in ``sys/health``, ``sys/seal-status`` and ``sys/unseal``
+        is now Vault's API level followed by holdfast's version, as in ``1.19.2+holdfast.0.10.0``,
+        so Terraform's defaults move an auth method and keep a CA's name constraints.
+        Update the collection before the servers, and let your scripts read the part
+        after ``+holdfast.``. The collection 0.9.0 can still roll back, but shows
+        the whole string.
+      - node - a PKI role with ``generate_lease=true`` gets 400, because its certificates
+        outlive their token. Stored roles still issue. Set it to ``false`` in clients,
+        and in the role's entry of ``holdfast_config``.
+      - node - a policy gets 400 if a rule that denies something has an unknown template,
+        because that rule never applies. Stored policies still load. Correct the template
+        before you write such a policy again.
+      - node - a server refuses peers older than 0.6.0, offers all features on older
+        data, and raises its format to 7. Policies may gain rights then, so search
+        the leader's log for ``a policy has gained rights``.
+      - node - a transit seal's ``tls_ca_path`` and ``BAO_CAPATH`` replace the system's
+        CAs, as in OpenBao. Before the upgrade, put the other cluster's CA into that
+        directory.
+      - node - the JSON of ``operator init -status``, ``operator members`` and ``operator
+        raft autopilot state`` has only the keys of ``bao``. Read ``.Initialized``,
+        ``.Nodes`` and ``.Healthy``.
+      - node - the server refuses an invalid value in ``user_lockout``, ``telemetry``,
+        ``ui``, the two switches for audit devices, ``BAO_DISABLE_USER_LOCKOUT`` and
+        ``TRANSIT_WRAPPER_DISABLE_RENEWAL``, and a ``tls_ca_path`` without a readable
+        certificate. The playbooks stop before the first restart. Correct the values
+        of which the old version warns at its start.
+      - on_controller - the option ``copy`` is removed. Use ``ansible.builtin.copy``.
+      - playbooks - A new API address is refused if the certificate would lose the
+        old one while that still leads to the server. Keep the old address in ``holdfast_pki_subject_alt_names``,
+        or in your own certificate, until the clients have moved.
+      - playbooks - An unknown ``holdfast_`` variable in ``-e NAME=VALUE`` stops the
+        run, unless a template of the inventory uses it. Correct it, or give your
+        own variables another prefix.
+      - playbooks - OpenBao gets a new audit device only if the token may read ``sys/audit``,
+        because a conflict prevents elections. Use a token with ``holdfast-members``.
+      - playbooks - a run stops if its group has several cluster names, or if its
+        hosts disagree about a variable of the whole cluster. Only ``status``, ``unseal``,
+        ``seal`` and ``snapshot`` still warn. Choose one cluster with ``holdfast_group``,
+        and set such variables for its whole group.
+      - playbooks - a run that has a CA file verifies the servers, whatever ``BAO_SKIP_VERIFY``
+        or ``VAULT_SKIP_VERIFY`` says. If that fails, correct ``holdfast_ca_cert``.
+      - playbooks - a running cluster of holdfast below data format 7 gets no other
+        version, and a server older than 0.6.0 takes no part in a migration. Upgrade
+        with 0.9.0 and ``holdfast_finish_upgrade=true`` first, or stop all servers
+        and run ``build``.
+      - playbooks - a token that a cluster's ``env`` file has set is not sent to another
+        cluster, and the next ``env`` file unsets it. Run ``build`` to rewrite the
+        file, and source it again.
+      - playbooks - a variable that does not work in the ``vars`` of an import, such
+        as ``holdfast_node_non_voter``, stops all playbooks but ``status``, ``seal``,
+        ``unseal`` and ``snapshot``. Move it to the inventory.
+      - playbooks - copies of earlier playbooks no longer work, because the steps
+        of ``cluster_plan`` and the keys of its result have lost their old names.
+        Import the collection's playbooks instead of copying them.
+      - playbooks - they do not begin an upgrade from OpenBao 2.5 to 2.6 while ``cleanup_dead_servers``
+        would remove servers. Turn it off until the upgrade is finished.
+      - playbooks and modules - with ``CI=true``, new unseal keys, seal keys, CA keys
+        and generated passwords are refused in the working copy, and anywhere on a
+        runner that serves one job. Create them on a machine that keeps its files,
+        list a lasting directory in ``holdfast_persistent_paths``, or set ``holdfast_allow_ephemeral``
+        for a throw-away cluster.
+      - playbooks and roles - A variable that resembles one of ours stops the run,
+        and so does a misspelt key in the seal, the audit options or the server's
+        settings. Rename each variable for which 0.9.0 prints ``did you mean``, and
+        remove ``holdfast_data_dir`` where there is no ``holdfast_service``.
+      - playbooks, holdfast_node - an installed release whose checksum is not ``holdfast_release_checksum``
+        fails the run. Correct the checksum, or install the other build under a new
+        version such as ``2.6.2+2``.
+      - playbooks, modules - a run renews any renewable token, such as a login's,
+        within that token's limits. To keep a token from being extended, create it
+        with ``renewable=false``, or set its maximum TTL.
+      - policies - it refuses to give access to a secret of your own at ``holdfast/snapshot``.
+        Move that secret.
+      - raft_certificate - the deprecated module is removed. Use ``holdfast_pki``.
+      - raft_peer - a removal fails before any change if a name is no node ID but
+        plainly means a member, such as its address. Give the exact node ID.
+      - raft_snapshot, restore - check mode refuses a snapshot that needs another
+        static seal key, as the real run does. Put that key into ``previous.seal.key``.
+      - raft_snapshot, snapshot - a save keeps a snapshot of the same cluster that
+        has a higher Raft index. If that file was there before the save, it is moved
+        aside with a warning. Set ``force`` to overwrite it.
+      - rebuild - It stops if the controller has a newer snapshot than the schedule's
+        target. Choose with ``holdfast_snapshot_file`` or ``holdfast_restore_from``.
+      - rebuild, drill - Without a running cluster's history, ``latest`` is refused
+        if an earlier history has a newer snapshot than the last one, as after a rehearsal.
+        Name the snapshot or its history.
+      - recover_quorum - OpenBao and Vault need a fence whenever a lost server could
+        return, also without zones. Give the surviving hosts another port in ``holdfast_node_cluster_addr``,
+        or set ``holdfast_override=fencing`` for destroyed hosts.
+      - rekey, raft_rekey - the run fails if the data key could not be rotated. The
+        new shares stay valid. Remove the cause, and run it again.
+      - restore, raft_snapshot - a token that would have expired in the snapshot is
+        refused also if its period comes from a token role. Use an older token, or
+        ``holdfast_override=newer_token``.
+      - restore, rebuild, drill, recover_secrets - If the schedule's target is a directory,
+        ``latest`` is the newest snapshot on any host. It is refused if the cluster's
+        record names a newer one, or if a host that cannot be reached may have one.
+        Name the snapshot in ``holdfast_restore_from`` or ``holdfast_drill_from``
+        then.
+      - shrink - A running member is no longer removed because the inventory lacks
+        it, and the run fails instead. Move its host to the group ``holdfast_retired``,
+        or name it in ``holdfast_remove``.
+      - status, raft_info - a server that never received the data of its join is reported
+        as ``unfinished_join``, not as ``sealed`` or ``empty_member``. Add that name
+        to any filter of the findings.
+      - unseal, build - The servers that a quorum recovery has left out are not unsealed,
+        and not started with ``--limit``. Take them back with ``recover_quorum``,
+        or name them in ``holdfast_remove``.
+      bugfixes:
+      - adopt, export_config - every string comes back unchanged from the written
+        files.
+      - decommission, clean - they recognise the cluster's keys after all addresses
+        have changed.
+      - holdfast_node - with ``ProtectSystem`` set to ``yes`` or ``full``, the server
+        may write to its configured paths.
+      - playbooks - a printed command acts on the cluster of the run, also after an
+        import with ``vars``.
+      - playbooks, modules - an expired or used-up token is reported as such. ``configure``
+        renews a narrow token, and ``status`` warns only in the last quarter of a
+        token's lifetime.
+      - playbooks, modules - different spellings of one address count as the same,
+        and a node ID may contain spaces.
+      - playbooks, modules, node - certificates and keys may have a byte order mark,
+        be UTF-16, or be joined from several files. An encrypted key file or snapshot
+        is named as such.
+      - raft_bootstrap - Ctrl-C and SIGTERM wait until the keys of a new cluster are
+        stored.
+      - raft_dump - a slow save does not replace a newer dump.
+      - raft_join, raft_unseal, grow - a server that was admitted and never received
+        the data is recognised, with the way out.
+      - raft_snapshot - a save deletes the temporary files of killed saves after a
+        day. A restore warns of data from a newer version.
+      - upgrade - it suggests finishing an upgrade only if the new version has a newer
+        data format.
+      - web UI - a save applies only your own changes to the newest version, and asks
+        about conflicts. Signing out clears the page at once, and a forbidden secret
+        is not shown as an empty folder.
+      minor_changes:
+      - brief - the callback names the changes of your own plays.
+      - configure, build, api_objects - a dry run needs only permissions to read.
+        ``holdfast_config_show_policies`` prints the policies for the entries, and
+        ``holdfast_config_show_drift`` lists undeclared mounts and fields.
+      - configure, build, api_objects - an entry's ``create_only`` has values that
+        are sent only to create its object, and ``delete_data`` confirms the removal
+        of its mount.
+      - node - the pinned libraries are updated. For the command, ``.example.com``
+        in ``NO_PROXY`` also covers ``example.com``.
+      - playbooks - ``holdfast_report_file`` gets the run's result as JSON. The page
+        "Run it from CI" has jobs for GitLab and GitHub.
+      - playbooks, node - an unchanged ``build``, a large ``holdfast_config``, AppRole
+        logins and the command's start are faster.
+      - raft_join - the results ``membership`` and ``displaced`` say whether the join
+        is confirmed, and which members it has replaced.
+      - raft_peer - the option ``leaving`` names members that are about to be removed,
+        so that a replacement gets no warning.
+      - web UI - long lists have pages.
+      release_summary: '**Check these first, because an upgrade does not undo them.**
+
+
+        - A password that you changed in ``write_only`` was not sent, so the old one
+        may still log in.
+
+        - An export that contains ``#jinja2:`` is evaluated on the controller when
+        you apply it.
+
+        - The logs of ``configure --diff`` may contain secrets.
+
+        - If the hosts do not share their snapshot directory, ``latest`` may have
+        restored an older snapshot.
+
+
+        **Several defaults are safer, and need a step.** OpenBao''s standbys forward
+        reads, a changed ``write_only`` value is
+
+        sent, ``shrink`` removes a running member only if you retire or name it, and
+        most warnings about the inventory are now
+
+        refusals. ``docs/operate/upgrade-notes.md`` has each changed default with
+        its gain and its step. holdfast''s data
+
+        format is that of 0.9.0.
+
+        '
+      removed_features:
+      - The internal modules ``raft_preflight``, ``data_key_info``, ``removed_servers``,
+        ``snapshot_history``, ``migration_convert`` and ``migration_target``. Use
+        the playbooks.
+      security_fixes:
+      - configure, build, api_objects - diffs and messages hide the secrets in ``data``,
+        such as role IDs, private keys and TOTP URLs. Replace such credentials if
+        the logs of earlier runs with ``--diff`` have them.
+      - export_config - no text of the server is evaluated when an export is applied.
+        Export again, or search earlier exports for ``#jinja2:`` and the characters
+        U+0085, U+2028 and U+2029.
+      - modules, node - no error quotes a response that is cut off. Replace any secret
+        that follows ``closed the connection unexpectedly`` in the log of a job.
+    fragments:
+    - address-changes.yml
+    - adopt-vars-plugins.yml
+    - api-level.yml
+    - cluster-settings.yml
+    - concurrent-dumps.yml
+    - configured-limits.yml
+    - configured-secrets.yml
+    - data-formats.yml
+    - deprecated-plugins.yml
+    - empty-password.yml
+    - generate-lease.yml
+    - internal-modules.yml
+    - invalid-settings.yml
+    - joins.yml
+    - latest.yml
+    - listener-protocol.yml
+    - misspelt-variables.yml
+    - near-misses.yml
+    - no-swap.yml
+    - own-token.yml
+    - pipelines.yml
+    - policy-templates.yml
+    - recovery.yml
+    - refusals.yml
+    - rekey-rotation.yml
+    - rollback-snapshot.yml
+    - saved-files.yml
+    - server-text.yml
+    - shell-variables.yml
+    - since-0.9.0.yml
+    - spare-data.yml
+    - standby-reads.yml
+    release_date: '2027-01-05'
   0.2.0:
     changes:
       breaking_changes:

@@ -1,3 +1,0 @@
----
-bugfixes:
-  - node - a restore whose client disconnects at once leaves no empty file behind.
