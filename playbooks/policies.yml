@@ -51,12 +51,19 @@
         _hf_text_with_role: >-
           {{ _hf_shipped['holdfast-members'] ~ (_hf_role_rule if _hf_token_role.grants_role else '') }}
 
-    - name: Warn of rules that replace wider ones
+    - name: List the rules that replace wider ones
       holdfast.raft.cluster_plan:
-        step: warn_of_lost_rights
+        step: describe_read_only_rules
         result:
           written: "{{ _hf_policies.written }}"
+      register: _hf_read_only
       run_once: true
+
+    - name: Show the rules that replace wider ones
+      ansible.builtin.debug:
+        msg: "{{ _hf_read_only.note }}"
+      run_once: true
+      when: _hf_read_only.note | length > 0
 
 - name: Check the result
   ansible.builtin.import_playbook: steps/check_result.yml

@@ -24,6 +24,9 @@ def built(cluster: LocalCluster) -> None:
     assert (first.changed, second.changed) == (2, 0)
     assert "stored the token role holdfast-snapshot" in first.output
     assert "stored the policies holdfast-" in first.output
+    assert "cannot write the named paths" in first.output
+    assert "WARNING" not in first.output
+    assert "cannot write the named paths" not in second.output
     assert "nothing changed" in second.output
     given(cluster, "restore")  # Create this token before the snapshot, because a restore removes newer tokens.
 

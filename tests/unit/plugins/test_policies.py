@@ -172,10 +172,11 @@ def test_each_read_only_rule_on_a_writable_path_is_reported_and_documented() -> 
         granted = rights(file.stem)
         paths = {path for path, word in granted if word == "read" and (path, "update") not in granted} - not_writable
         assert set(shipped_policies.READ_ONLY_RULES.get(name, ())) == paths
-        result = shipped_policies.warn_of_lost_rights(mock.Mock(result={"written": [name]}), mock.Mock(), {})
-        assert bool(result) == bool(paths)
+        result = shipped_policies.describe_read_only_rules(mock.Mock(result={"written": [name]}), mock.Mock(), {})
+        assert "warnings" not in result
+        assert bool(result["note"]) == bool(paths)
         for path in paths:
-            assert path in result["warnings"][0]
+            assert path in result["note"]
             assert re.search(rf"(?m)^\| `{re.escape(path)}` \|.*`{name}`", manual)
 
 

@@ -29,6 +29,6 @@ POLICIES = Playbook[RunInputs](
     "policies",
     home=Home.OWN_OR_EMPTY,
     sends_secrets=False,
-    steps={"warn_of_lost_rights": Step(shipped_policies.warn_of_lost_rights)},
+    steps={"describe_read_only_rules": Step(shipped_policies.describe_read_only_rules)},
     changes=changes.of_policies,
 )

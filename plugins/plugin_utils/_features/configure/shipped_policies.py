@@ -26,16 +26,16 @@ READ_ONLY_RULES = {
 }
 
 
-def warn_of_lost_rights(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResult:
-    """Return a warning with the read-only rules of the policies that the run has written."""
+def describe_read_only_rules(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> ModuleResult:
+    """Return a note on the read-only rules of the policies that the run has written, or an empty one."""
     rules = []
     for name in inputs.result.get("written", ()):
         if name in READ_ONLY_RULES:
             rules.append(f"{name} ({', '.join(READ_ONLY_RULES[name])})")
     if not rules:
-        return {}
-    warning = (
+        return {"note": ""}
+    note = (
         "A token with one of these policies cannot write the named paths, even if a wildcard in another policy allows "
         f"it: {', '.join(rules)}. If an administrator has both, repeat those paths in their own policy. See {MANUAL}"
     )
-    return {"warnings": [warning]}
+    return {"note": note}

@@ -8,10 +8,10 @@ steps:
   - schedule: 3600
     keep: 3
   - play: build
+  - quiet: true
   - play: policies
   - revoke_root_token: [holdfast-members, holdfast-snapshot, holdfast-upgrade, holdfast-status]
   - play: build  # It writes the new token's source into the file env.
-  - quiet: true
 
   - play: build
     changed: 0
