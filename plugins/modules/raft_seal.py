@@ -234,12 +234,12 @@ def _check_permitted(errors: list[RaftError], serving_count: int) -> None:
     denials = [error for error in errors if isinstance(error, Forbidden)]
     other_errors = [error for error in errors if error not in denials and not _is_standby(error)]
     if denials and not other_errors and len(errors) == serving_count:
-        raise Forbidden(
-            f"{denials[0]}; nothing was sealed. The token needs the capabilities update and sudo on sys/seal, which "
+        denial = denials[0]
+        denial.args = (
+            f"{denial}; nothing was sealed. The token needs the capabilities update and sudo on sys/seal, which "
             "the policy holdfast-seal gives it",
-            403,
-            denials[0].url,
         )
+        raise denial
 
 
 def _check_trusted(nodes: list[Node], partial_result: t.Mapping[str, object]) -> None:

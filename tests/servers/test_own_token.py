@@ -10,7 +10,14 @@ from framework.waiting import until
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import token as own_token
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
-from ansible_collections.holdfast.raft.plugins.modules import api_objects, raft_autopilot, raft_gate, raft_info
+from ansible_collections.holdfast.raft.plugins.modules import (
+    api_objects,
+    raft_autopilot,
+    raft_gate,
+    raft_info,
+    raft_seal,
+    raft_snapshot,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 server = configurations.server
@@ -88,10 +95,19 @@ def test_the_period_of_a_role_counts_for_the_renewal_and_for_a_restore(server, m
         own_token.check_survives_restore(client, "a.snap", created)
 
 
-def test_a_token_that_has_ended_is_told_from_one_without_a_policy(server):
+@pytest.mark.parametrize("module", [raft_autopilot, raft_snapshot, raft_gate, raft_seal])
+def test_a_token_that_has_ended_is_told_from_one_without_a_policy(server, module, tmp_path):
+    (member,) = server.read("sys/storage/raft/configuration")["config"]["servers"]
+    options = {
+        raft_autopilot: {"max_trailing_logs": 5},
+        raft_snapshot: {"path": str(tmp_path / "a.snap")},
+        raft_gate: {"state": "dispensable", "node_id": member["node_id"], "members": {member["node_id"]: server.url}},
+        raft_seal: {},
+    }[module]
+
     def error_with(token):
         with pytest.raises(ModuleFailed) as failure:
-            run_module(raft_autopilot.main, server.options(token=token, max_trailing_logs=5))
+            run_module(module.main, server.options(token=token, **options))
         return failure.value.result
 
     weak = new_token(server, policies=["none"], no_default_policy=True)

@@ -75,7 +75,8 @@ def observe(
     try:
         view = cluster.view()
     except Forbidden as exc:
-        raise Forbidden(f"the token may not read the membership: {exc}", exc.status, exc.url, exc.errors) from exc
+        exc.args = (f"the token may not read the membership: {exc}",)
+        raise
     except (Unreachable, ApiError) as exc:
         error = str(exc)
     if view is not None:
