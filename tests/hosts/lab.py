@@ -267,7 +267,8 @@ class Lab:
         return Play(began, time.monotonic(), changed, output)
 
     def paste(self, command: str) -> str:
-        """Run a printed command in the administrator's shell, and return its output."""
+        """Run a printed command in the administrator's shell, with the current inventory, and return its output."""
+        self._write_sources()
         shell = ["bash", "-c", command]
         if self.bastion and not self.direct:
             shell = self.bastion.command_outside(shell)
@@ -301,19 +302,22 @@ class Lab:
         """Write the current inventory, and return the arguments that select it and the playbook."""
         directory = self.home if self._example else FILES
         name = str(directory / playbook) if playbook.endswith(".yml") else f"holdfast.raft.{playbook}"
+        return [*self._write_sources(), name]
+
+    def _write_sources(self) -> list[str]:
+        """Write the current inventory, and return the arguments that select it."""
         if self.inventories:
             arguments = [word for path in self.inventories for word in ("-i", path)]
             if self.release in THEIRS:
                 arguments += ["-e", json.dumps({"holdfast_release": str(self.packages.archives[self.release])})]
-            return [*arguments, name]
+            return arguments
         inventory = self._hosts()["all"]
         if self._example:
             self._example.update_inventory(inventory["children"], inventory["vars"])
-            return [name]  # The example's ansible.cfg names its inventory.
+            return []  # The example's ansible.cfg names its inventory.
         if self.follows_readme:
-            sources = write_readme_inventory(ROOT / "README.md", self.home, inventory["children"], inventory["vars"])
-            return [*sources, name]
-        return ["-i", self._inventory(), name]
+            return write_readme_inventory(ROOT / "README.md", self.home, inventory["children"], inventory["vars"])
+        return ["-i", self._inventory()]
 
     def job(self, job: jobs.Job, answers: dict[str, t.Any], fails: bool = False) -> Play:
         """Run a job template as AWX would, and wait for it."""
