@@ -64,8 +64,19 @@ def message_lines(item: t.Mapping[str, t.Any]) -> list[str]:
 def error_of(result: t.Mapping[str, t.Any]) -> str:
     """Return the message of a failed result, with the error output of its module or command."""
     lines = [str(result.get("msg") or result.get("censored") or "no reason was given")]
-    for name in ("module_stderr", "stderr"):
-        output = str(result.get(name) or "").strip()
-        if output:
-            lines.append(output)
-    return "\n".join(lines)
+    lines.append(module_output(result))
+    lines.append(str(result.get("stderr") or "").strip())
+    return "\n".join(filter(None, lines))
+
+
+def module_output(result: t.Mapping[str, t.Any]) -> str:
+    """Return what a module has printed in place of a result.
+
+    If SSH uses a terminal, errors arrive as standard output. An incomplete result there may have secrets, and is
+    left out.
+    """
+    lines = str(result.get("module_stderr") or "").splitlines()
+    for line in str(result.get("module_stdout") or "").splitlines():
+        if not line.startswith("{"):
+            lines.append(line)
+    return "\n".join(lines).strip()

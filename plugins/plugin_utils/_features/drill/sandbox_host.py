@@ -33,6 +33,7 @@ from ..._actions.host_python import explain_old_python
 from ..._actions.packages import install_package
 from ..._actions.progress import showing
 from ..._ansible import internals
+from ..._ansible.task_results import module_output
 from .private_command import run_python
 
 PACKAGES = {"bwrap": "bubblewrap", "rclone": "rclone"}
@@ -57,7 +58,7 @@ class SandboxHost:
         )
         internals.remove_temporary_directory(action)
         if inspection.get("failed"):
-            error = str(inspection.get("module_stderr") or inspection.get("msg"))
+            error = module_output(inspection) or str(inspection.get("msg"))
             raise Refused(" ".join(error.split())[-400:])
         self.server = dict(inspection)
 

@@ -11,6 +11,7 @@ import os
 
 from ....module_utils._host.probing import Check, Probes
 from ..._actions.controller import Values
+from ..._ansible.task_results import module_output
 
 MAX_ERROR_LENGTH = 200
 TRACEBACK = "Traceback (most recent call last)"
@@ -27,12 +28,7 @@ def without_failure(module_result: Values) -> Values:
     """Return the module's result, with a failure turned into the return value `error`."""
     if not module_result.get("failed"):
         return module_result
-    reason = str(
-        module_result.get("module_stderr")
-        or module_result.get("module_stdout")
-        or module_result.get("msg")
-        or "no reason was given"
-    )
+    reason = module_output(module_result) or str(module_result.get("msg") or "no reason was given")
     output = " ".join(str(module_result.get(name)) for name in ("module_stderr", "module_stdout", "msg"))
     has_crashed = module_result.get("rc") in KILLED or _shows_crash(output)
     if TRACEBACK in reason:
