@@ -9,6 +9,7 @@ openbao:
     bao3: {ansible_host: 192.0.2.13}
   vars: &cluster
     ansible_user: admin
+    ansible_python_interpreter: auto_silent
     holdfast_cluster_name: production
     holdfast_release: openbao 2.6.2
     holdfast_pki_subject_alt_names: ["DNS:bao.example.com"]  # the load balancer's name

@@ -6,8 +6,11 @@ outage: 2
 steps:
   - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm}
   - readme: true
+  - quiet: true
   - play: build
     prints: cluster production is healthy
+    allows: '"next:'
+  - quiet: false
   - play: snapshot
     variables: {holdfast_snapshot_file: three.snap}
   # web1 is a server for now, and gets the address that it has in the example.
