@@ -103,9 +103,8 @@ def test_the_example_inventory_works(local: LocalCluster) -> None:
         assert example in text
         text = text.replace(example, here)
     given = yaml.safe_load(text)["openbao"]["vars"]
-    local.variables = {
-        name: value for name, value in given.items() if name not in ("ansible_user", "holdfast_cluster_name")
-    }
+    of_hosts = ("ansible_user", "ansible_python_interpreter", "holdfast_cluster_name")
+    local.variables = {name: value for name, value in given.items() if name not in of_hosts}
     install_release(local)
     local.play("build")
     assert local.play("build").changed == 0
