@@ -271,7 +271,13 @@ def test_a_failure_on_the_only_removed_host_does_not_prevent_the_seal(here: Cont
 def test_a_removed_server_that_is_not_in_the_inventory(here: Controller) -> None:
     del here.hosts["n3"]
     status, text = here.play("shrink")
-    assert status == 0, text
+    assert (status, "n3" in here.cluster.members) == (2, True), text
+    assert "n3: not in the inventory group holdfast, and not known to be dead" in text
+
+    here.lab.nodes["n3"].stop()
+    here.cluster.members["n3"].healthy = False
+    status, text = here.play("shrink")
+    assert (status, "n3" in here.cluster.members) == (0, False), text
     assert re.search(
         r"WARNING: n3 \(.+\) leaves the cluster but is not in the inventory.* that host in holdfast_remove", text
     )
