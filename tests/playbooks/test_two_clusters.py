@@ -137,10 +137,10 @@ def test_hosts_that_were_joined_by_mistake_are_separated(tmp_path: pathlib.Path,
         return " ".join(output.split())
 
     try:
-        assert "could join them into one" in play("build", "!")
+        assert "has hosts of several clusters" in play("build", "!")
         assert not (tmp_path / "cluster" / "etc").exists()
         play("build -e holdfast_cluster_name=production")  # This has the result of the mistake.
-        assert "treats them all as the cluster production" in play("status")
+        assert "This run uses the settings of p1 for all hosts" in play("status")
 
         run_commands(cluster, *blocks("several-clusters", "console", "Separate hosts that were joined by mistake"))
         for name in ("production", "staging"):
