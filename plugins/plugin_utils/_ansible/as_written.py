@@ -20,7 +20,6 @@ import typing as t
 from ansible import template
 from ansible.parsing import vault
 from ansible.plugins.loader import vars_loader
-from ansible.vars.plugins import get_plugin_vars
 
 from ...module_utils._base import ansible_yaml, secret_files
 from ...module_utils._base.errors import KeyStoreError
@@ -119,7 +118,7 @@ def _names_from_vars_plugins(loader: t.Any, sources: t.Iterable[str], host: t.An
     for plugin in map(vars_loader.get, list(vars_loader._plugin_instance_cache)):
         if plugin and plugin.ansible_name.rpartition(".")[2] != "host_group_vars":
             for directory, entities in itertools.product(directories, (host.get_groups(), [host])):
-                names.update(get_plugin_vars(loader, plugin, directory, entities))
+                names.update(plugin.get_vars(loader, directory, entities))
     return names
 
 
