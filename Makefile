@@ -303,7 +303,7 @@ test-node: venv ## Run the server's tests
 	@$(SUBMAKE) test-node-fast test-node-slow
 
 .PHONY: test-pythons
-test-pythons: venv ## Run `make cluster` and `make test` in a copy without .git, on the newest Python or on VERSIONS="3.12 3.13"
+test-pythons: venv ## Run `make cluster` and `make test` in a copy without .git, on the oldest Python or on VERSIONS="3.12 3.13"
 	$(BIN)/python -m tools.ci.pythons $(VERSIONS)
 
 .PHONY: test-released
@@ -338,7 +338,7 @@ test-openbao: venv ## Test a restore and a returning standby on the OpenBao in B
 
 .PHONY: sim
 sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk failures and torn writes
-	cd node && ../$(BIN)/python -m tests.sim 1 500
+	cd node && python -m tests.sim 1 500
 
 .PHONY: generate
 generate: venv ## Regenerate the reference pages, the roles' argument specifications, awx/ and the copied rules
@@ -346,16 +346,16 @@ generate: venv ## Regenerate the reference pages, the roles' argument specificat
 
 .PHONY: tables
 tables: venv ## Regenerate the tables in docs/compatibility.md; BAO_BIN=<OpenBao binary> also queries OpenBao
-	cd node && ../$(BIN)/python -m tests.compatibility
+	cd node && python -m tests.compatibility
 
 .PHONY: mutants
 mutants: venv ## Check that the simulator detects deliberately injected bugs
-	cd node && ../$(BIN)/python -m tests.sim.mutants
+	cd node && python -m tests.sim.mutants
 
 .PHONY: faults
 faults: venv ## Test real servers with kills, pauses, partitions, disk and clock faults, then a million writes under kill -9
-	cd node && HOLDFAST_FAULTS=long ../$(BIN)/python -m pytest -q tests/chaos
-	cd node && ../$(BIN)/python -m tests.raft.kills 1000000
+	cd node && HOLDFAST_FAULTS=long python -m pytest -q tests/chaos
+	cd node && python -m tests.raft.kills 1000000
 
 .PHONY: soak
 soak: venv ## Run three servers under mixed load and kills for an hour, or for MINUTES; needs rclone
@@ -363,8 +363,8 @@ soak: venv ## Run three servers under mixed load and kills for an hour, or for M
 
 .PHONY: attack
 attack: venv ## Fuzz each parser for SECONDS (default 900), then run the flood tests on a local cluster
-	cd node && ../$(BIN)/python -m tests.fuzz $(SECONDS)
-	cd node && HOLDFAST_ATTACK=long ../$(BIN)/python -m pytest -q tests/fuzz/test_floods.py
+	cd node && python -m tests.fuzz $(SECONDS)
+	cd node && HOLDFAST_ATTACK=long python -m pytest -q tests/fuzz/test_floods.py
 
 .PHONY: test-plays
 test-plays: venv ## Run the playbook tests on local servers: the cluster lifecycle, operator mistakes and AWX jobs
@@ -392,11 +392,11 @@ docs: venv ## Build the documentation site in build/site/html
 
 .PHONY: hosts
 hosts: venv ## Run the scenarios on systemd-nspawn hosts (needs root); SCENARIO=backups selects one or more
-	cd tests && ../$(BIN)/python -m hosts $(SCENARIO)
+	cd tests && python -m hosts $(SCENARIO)
 
 .PHONY: health
 health: venv ## Change real clusters at random, and check what `status` says (needs root); CASES=7 selects seeds or changes
-	cd tests && ../$(BIN)/python -m health $(CASES)
+	cd tests && python -m health $(CASES)
 
 .PHONY: gates
 gates: venv ## Run or continue the release checks; GATE=hosts selects any others, LIST=1 shows them
@@ -414,7 +414,7 @@ check-workflows: venv ## Check the GitHub workflows with actionlint from conda-f
 
 .PHONY: test-hosts
 test-hosts: venv ## Run the `make hosts` scenarios that are marked for CI
-	cd tests && ../$(BIN)/python -m hosts --ci
+	cd tests && python -m hosts --ci
 
 WHEEL = SOURCE_DATE_EPOCH=1767225600 $(PIP) wheel --use-pep517 --no-deps -w roles/holdfast_node/files
 

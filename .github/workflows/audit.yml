@@ -20,7 +20,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - run: python -m pip install pip-audit==2.10.1
       # Even with --strict, pip-audit leaves out a pin whose marker does not match, and it takes only one version of a
       # package at a time. So each pin gets its own file, without the marker.

@@ -44,7 +44,7 @@ jobs:
       matrix:
         include:
           - {system: ubuntu-24.04, python: "3.10"}
-          - {system: macos-15, python: "3.13"}
+          - {system: macos-15, python: "3.15"}
     env:
       PYTHONPATH: ${{ github.workspace }}/build
     steps:
@@ -77,7 +77,7 @@ jobs:
     name: ${{ matrix.target }}
     runs-on: ubuntu-24.04
     container:
-      image: buildpack-deps:bookworm  # Debian 12 with git
+      image: python:3.15-bookworm  # Debian 12 with git
       options: --privileged --init --volume /tmp  # The tests create namespaces and overlay mounts.
     timeout-minutes: 60
     strategy:

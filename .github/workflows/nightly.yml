@@ -16,7 +16,7 @@ jobs:
   nightly:
     runs-on: ubuntu-24.04
     container:
-      image: buildpack-deps:bookworm  # Debian 12 with git
+      image: python:3.15-bookworm  # Debian 12 with git
       options: --privileged --init --volume /tmp  # The tests create namespaces and overlay mounts.
     timeout-minutes: 360
     strategy:

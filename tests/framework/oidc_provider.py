@@ -18,7 +18,7 @@ import typing as t
 import urllib.parse
 import urllib.request
 
-PACKAGE = "oidc-provider@8.8.1"
+PACKAGE = "oidc-provider@9.17.0"
 PLACE = pathlib.Path(__file__).resolve().parents[2] / ".state" / "gates" / "oidc-provider"
 PROGRAM = r"""
 import { createServer } from "node:http";

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""`python -m tools.ci.pythons [VERSION…]` runs the README's two commands on other Pythons, by default on the newest.
+"""`python -m tools.ci.pythons [VERSION…]` runs the README's two commands on other Pythons, by default on the oldest.
 
 They run in a copy without .git, in a path with a space. A missing Python is installed from conda-forge.
 """
@@ -57,7 +57,7 @@ def main(versions: list[str]) -> int:
     if unknown := [version for version in versions if version not in VERSIONS]:
         sys.exit(f"Python {unknown[0]} is not supported. Name some of {', '.join(VERSIONS)}")
     failed = []
-    for version in versions or VERSIONS[-1:]:
+    for version in versions or VERSIONS[:1]:
         try:
             python = installed(version)
         except OSError as error:

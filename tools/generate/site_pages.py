@@ -22,10 +22,10 @@ from tools.checkout import ROOT
 
 NEEDS = (
     "antsibull-docs==2.28.0",
-    "sphinx==9.0.4",
+    "sphinx==9.2.0",
     "myst-parser==5.2.1",
     "sphinx-ansible-theme==0.10.4",
-    "ansible-core==2.19.*",
+    "ansible-core==2.22.*",
     "requests",
     "cryptography",
 )

@@ -9,6 +9,7 @@ Python version or program is reported and skipped.
 
 from __future__ import annotations
 
+import importlib.metadata
 import os
 import pathlib
 import shutil
@@ -29,9 +30,11 @@ from tools.release.artefact import build as build_artefact
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 PLACE = ROOT / ".state" / "gates"
 OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
+OWN_CORE = f"ansible-core=={importlib.metadata.version('ansible-core')}"
 CORES = {
     "2.17": ("3.10", "3.11", "3.12"),
     "2.18": ("3.11", "3.12", "3.13"),
+    "2.19": ("3.11", "3.12", "3.13"),
     "2.20": ("3.12", "3.13", "3.14"),
     "2.21": ("3.12", "3.13", "3.14"),
     "2.22": ("3.13", "3.14", "3.15"),
@@ -58,7 +61,7 @@ TERRAFORM_TESTS = "tests/clients/test_terraform.py"
 BUILDER = "ansible-builder==3.2.0"
 COLLECTIONS = "ansible==12.3.0"  # Includes awx.awx 24.6.1 and community.hashi_vault 7.1.0.
 OPENTOFU = ("opentofu=1.11.5", "terraform-provider-vault=5.9.0")
-TYPESCRIPT = "typescript@5.9.3"
+TYPESCRIPT = "typescript@7.1.2"
 HVAC_TESTS = (  # Required by the tests of hvac 2.4.0. Its mock of an OpenID provider needs the second line.
     *("pytest==7.4.4", "parameterized==0.8.1", "pyhcl==0.4.5", "packaging==23.2", "requests"),
     *(
@@ -165,7 +168,7 @@ def checkout(place: str = "checkout") -> pathlib.Path:
 
 
 def ansible_test(kind: str, tree: pathlib.Path, *options: str, packages: tuple[str, ...] = ()) -> bool:
-    programs = venv(kind, "ansible-core==2.19.*", *packages)
+    programs = venv(kind, OWN_CORE, *packages)
     search = os.pathsep.join([str(programs), os.environ["PATH"]])
     command = (programs / "ansible-test", kind, "--local", "--python", OWN, "--color", "no", *options)
     return run(*command, directory=tree, PATH=search, ANSIBLE_COLLECTIONS_PATH="", ANSIBLE_CONFIG="")
@@ -211,7 +214,7 @@ def ee() -> bool:
 
 
 def importer() -> bool:
-    programs = venv("importer", "galaxy-importer==0.4.44", "ansible-core==2.19.*")
+    programs = venv("importer", "galaxy-importer==0.4.45", OWN_CORE)
     return run(
         programs / "python",
         "-m",
@@ -341,7 +344,7 @@ def molecule() -> bool:
 
 
 def licences() -> bool:
-    return run(venv("reuse", "reuse==6.2.0") / "reuse", "lint", "--lines")
+    return run(venv("reuse", "reuse==6.3.2") / "reuse", "lint", "--lines")
 
 
 CHECKS: dict[str, t.Callable[..., bool]] = {

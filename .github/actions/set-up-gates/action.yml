@@ -5,10 +5,13 @@ description: Adds the programs that only the gates need, among them two more Pyt
 runs:
   using: composite
   steps:
-    - name: Install npm, libfaketime, logrotate and Python
+    - uses: actions/setup-node@v6
+      with:
+        node-version: "26"
+    - name: Install libfaketime, logrotate and Python
       shell: bash
       run: |
-        apt-get install -y -qq --no-install-recommends npm libfaketime logrotate
+        apt-get install -y -qq --no-install-recommends libfaketime logrotate
         micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python python=3.13
         ln -s /opt/python/bin/python3.13 /usr/local/bin/
         micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python3.10 python=3.10

@@ -12,7 +12,7 @@ from tests import calls
 
 
 @pytest.mark.skipif(
-    sys.version_info[:2] != (3, 11), reason="recorded with Python 3.11: others call more or less themselves"
+    sys.version_info[:2] != (3, 15), reason="recorded with Python 3.15: others call more or less themselves"
 )
 @pytest.mark.slow
 def test_a_request_calls_no_more_than_recorded() -> None:

@@ -151,7 +151,7 @@ def test_all_lists_of_tested_pythons_agree() -> None:
     workflow = yaml.safe_load((ROOT / ".github/workflows/ci.yml").read_text())
     assert workflow["jobs"]["fast"]["strategy"]["matrix"]["python"] == list(VERSIONS)
     assert list(OTHER_PYTHONS) == [f"python{version}" for version in reversed(VERSIONS)]
-    assert VERSIONS[-1] == f"3.{NEWEST_PYTHON_MINOR}"
+    assert VERSIONS[-1] == f"3.{NEWEST_PYTHON_MINOR}" == (ROOT / ".python-version").read_text().strip()
 
 
 def test_each_build_tool_has_an_upper_bound() -> None:

@@ -13,12 +13,12 @@ from tools.ci import pythons
 
 def test_a_missing_python_is_named(tmp_path, monkeypatch, capsys):
     """It is on PATH only as a broken shim, as with a version manager."""
-    (tmp_path / "python3.15").write_text("#!/bin/sh\nexit 127\n")
-    (tmp_path / "python3.15").chmod(0o700)
+    (tmp_path / "python3.11").write_text("#!/bin/sh\nexit 127\n")
+    (tmp_path / "python3.11").chmod(0o700)
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(live_server, "PLACE", tmp_path / "vault")
     assert pythons.main([]) == 0
-    assert capsys.readouterr().out.startswith("python3.15: skipped, there is no micromamba")
+    assert capsys.readouterr().out.startswith("python3.11: skipped, there is no micromamba")
 
 
 @pytest.mark.parametrize(("failing", "status"), [("none", 0), ("cluster", 1), ("test", 1)])
