@@ -43,7 +43,8 @@ UNIT = tuple(
     line for line in (ROOT / "tests/unit/requirements.txt").read_text().splitlines() if not line.startswith("#")
 )
 # ansible-test downloads a pip installer from its own server. This replacement needs only a package index.
-GET_PIP = pathlib.Path.home() / ".ansible" / "test" / "cache" / "get_pip_24_2.py"
+INSTALLER_CACHE = pathlib.Path.home() / ".ansible" / "test" / "cache"
+INSTALLERS = ("get_pip_24_2.py", "get_pip_25_2.py")  # Those of ansible-core 2.19 and 2.22.
 BOOTSTRAP = """import subprocess, sys
 subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, check=True)
 words = [word for word in sys.argv[1:] if word not in ("--no-setuptools", "--no-wheel")]
@@ -131,9 +132,10 @@ def prepare(tree: pathlib.Path) -> None:
     """
     subprocess.run(["git", "init", "--quiet", str(tree)], check=True)
     subprocess.run(["git", "add", "--all"], cwd=tree, check=True)
-    if not GET_PIP.exists():
-        GET_PIP.parent.mkdir(parents=True, exist_ok=True)
-        GET_PIP.write_text(BOOTSTRAP)
+    INSTALLER_CACHE.mkdir(parents=True, exist_ok=True)
+    for name in INSTALLERS:
+        if not (INSTALLER_CACHE / name).exists():
+            (INSTALLER_CACHE / name).write_text(BOOTSTRAP)
 
 
 def sanity_of_artefact() -> bool:
@@ -143,6 +145,7 @@ def sanity_of_artefact() -> bool:
     tree.mkdir(parents=True)
     # tarfile's filters need Python 3.11.4, and Debian 12 has 3.11.2.
     subprocess.run(["tar", "-xzf", artefact(), "-C", tree], check=True)
+    shutil.copytree(ROOT / "tests/sanity", tree / "tests/sanity")  # The artefact has no tests.
     prepare(tree)
     return ansible_test("sanity", tree, "--requirements", "--exclude=node/")
 
