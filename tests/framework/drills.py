@@ -13,6 +13,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+import tempfile
 import typing as t
 
 import pytest
@@ -81,6 +82,9 @@ class Drill:
         self.scratch, tools = home / "scratch", home / "bin"
         for directory in (self.scratch, tools):
             directory.mkdir(exist_ok=True)
+        # ansible-core 2.22 puts a socket into TMPDIR, and a socket's path must be short.
+        short_path = pathlib.Path(tempfile.mkdtemp(dir=home.parent)) / "tmp"
+        short_path.symlink_to(self.scratch)
         (tools / "systemctl").write_text(
             "#!/bin/sh\n"
             f"echo 'ExecStart={{ path={server.program} ; argv[]=server -config={server.home}/server.json ; }}'\n"
@@ -108,7 +112,7 @@ class Drill:
             "ANSIBLE_CALLBACK_RESULT_FORMAT": "json",
             "ANSIBLE_PIPELINING": "0",
             "PATH": f"{tools}:{os.environ['PATH']}",
-            "TMPDIR": str(self.scratch),
+            "TMPDIR": str(short_path),
         }
         command = [
             PROGRAMS / "ansible-playbook",
