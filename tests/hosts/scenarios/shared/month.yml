@@ -11,7 +11,8 @@ steps:
   - quiet: true
   - play: policies
   - revoke_root_token: [holdfast-members, holdfast-snapshot, holdfast-upgrade, holdfast-status]
-  - play: build  # It writes the new token's source into the file env.
+  - play: build  # It writes the new token's source into the file env, and says how to load that.
+    allows: '"next:'
 
   - play: build
     changed: 0
