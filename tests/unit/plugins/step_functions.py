@@ -7,6 +7,7 @@ import dataclasses
 import functools
 import importlib
 import inspect
+from unittest import mock
 
 from ansible.module_utils import basic
 
@@ -24,6 +25,11 @@ HOST = {
     "seal": {},
     "audit_blocks": {},
 }
+
+
+def warn(text):
+    """Warn as a module does. Some versions of ansible-core also call the module's `log`."""
+    basic.AnsibleModule.warn(mock.Mock(), text)
 
 
 def named(target, options):
@@ -55,7 +61,7 @@ class StepFunction:
                 field.name: options.pop(field.name) for field in dataclasses.fields(Request) if field.name in options
             }
             arguments["request"] = Request(**{**given, "hosts": [{**HOST, **host} for host in given["hosts"]]})
-        connection = Connection.of(options, check, functools.partial(basic.AnsibleModule.warn, None))
+        connection = Connection.of(options, check, warn)
         try:
             return connection.call(functools.partial(self.function, **arguments))
         except RaftError as exc:
@@ -70,4 +76,4 @@ def run_target(target, options, check=False):
     if isinstance(target, str):
         main = importlib.import_module(f"ansible_collections.holdfast.raft.plugins.modules.{target}").main
         return run_module(main, {name: value for name, value in options.items() if value is not None}, check)
-    return Connection.of(options, check, functools.partial(basic.AnsibleModule.warn, None)).call(target)
+    return Connection.of(options, check, warn).call(target)

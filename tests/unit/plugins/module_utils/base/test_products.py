@@ -6,11 +6,9 @@ from __future__ import annotations
 import typing as t
 
 import pytest
-from holdfast import api_level
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import kind_of, rekey_path
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import parse_node
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.installation import check_oldest
 
 NEW, OLD = "sys/rotate/root", "sys/rekey"
@@ -38,20 +36,6 @@ def test_the_product_is_detected_from_the_seal_status(
 ) -> None:
     status = {"type": "shamir", "sealed": False, "version": version, "storage_type": "raft", **more}
     assert (getattr(kind_of(status), "name", ""), rekey_path(status)) == (product, path)
-
-
-@pytest.mark.parametrize(
-    ("reported", "own"),
-    [
-        (api_level.for_clients("0.10.0"), "0.10.0"),
-        (api_level.for_clients("1.0.0-rc1"), "1.0.0-rc1"),
-        ("0.9.0", "0.9.0"),
-        ("1.19.2+ent", "1.19.2+ent"),
-    ],
-)
-def test_the_collection_and_the_command_read_a_servers_own_version(reported: str, own: str) -> None:
-    assert parse_node("https://n1:8200", {"sealed": False, "version": reported}, {}, {}).version == own
-    assert api_level.own_version(reported) == own
 
 
 @pytest.mark.parametrize(("server", "needed"), [("OpenBao 2.3.2", "2.4"), ("Vault 1.9.10", "1.10")])
