@@ -40,7 +40,10 @@ THEIRS = {LIVE, OLDER, VAULT, OLDER_VAULT, OPENBAO}
 RELEASE_OF_PRODUCT = {layouts.VAULT: OLDER_VAULT, layouts.OPENBAO: OPENBAO}  # What a layout's hosts run.
 # Other server releases are made from the checkout by appending a line to this file.
 CHANGED = "src/holdfast/cli/server.py"
-RELEASES = {"next": "# the next release", "broken": 'raise SystemExit("this release is broken")'}
+RELEASES = {
+    "next": "# the next release",
+    "broken": 'def _run(*_): raise SystemExit("this release is broken")',  # It still passes `server --check`.
+}
 
 
 @dataclasses.dataclass(frozen=True)
