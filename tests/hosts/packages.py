@@ -15,6 +15,7 @@ import shutil
 import subprocess
 import sys
 import tarfile
+import typing as t
 import zipfile
 
 from framework import ROOT, layouts
@@ -30,6 +31,8 @@ from .images import Failed, image
 # Python 3.12 is that of the AWX jobs, which install the converter.
 PLATFORMS = (("cp311", "glibc2.36"), ("cp312", "glibc2.36"), ("cp313", "glibc2.41"))
 TARGETS = tuple(f"{python}-{platform.machine()}-{libc}" for python, libc in PLATFORMS)
+# A move installs the converter on the controller too. Earlier releases may lack wheels for its Python.
+CONTROLLER_TARGET = f"cp3{sys.version_info.minor}-{platform.machine()}-glibc2.36"
 THIS = "this"
 PREVIOUS, PREVIOUS_COMMIT = "previous", COMMITS[LATEST]
 # These releases are installed with their own playbooks. The second has the leaks that the search must find.
@@ -88,7 +91,7 @@ def prepare(
     """
     images = {suite: image(suite) for suite in sorted(suites)}
     install(source_tree, work)
-    archives = {THIS: archive(source_tree / "node", source_tree)}
+    archives = {THIS: archive(source_tree / "node", source_tree, {*TARGETS, CONTROLLER_TARGET})}
     archives.update({release: release_file(programs[release], work) for release in releases & THEIRS})
     for release in sorted(releases & RELEASE_COMMITS.keys()):
         checkout = work / release / "checkout"
@@ -145,10 +148,9 @@ def publish(file: pathlib.Path, place: pathlib.Path, url: str) -> dict[str, str]
     }
 
 
-def archive(source: pathlib.Path, checkout: pathlib.Path = ROOT) -> pathlib.Path:
+def archive(source: pathlib.Path, checkout: pathlib.Path = ROOT, targets: t.Collection[str] = TARGETS) -> pathlib.Path:
     """Build the server archive for the machines from `source`, as `make dist` does in `checkout`."""
     builder = checkout / "roles" / "holdfast_node" / "files" / "build_archive.py"
-    targets = [f"--target={target}" for target in TARGETS]
     command = [
         sys.executable,
         str(builder),
@@ -156,7 +158,7 @@ def archive(source: pathlib.Path, checkout: pathlib.Path = ROOT) -> pathlib.Path
         str(source),
         "--cache",
         str(ROOT / ".state" / "cache"),
-        *targets,
+        *(f"--target={target}" for target in sorted(targets)),
     ]
     return pathlib.Path(json.loads(done(command))["path"])
 
