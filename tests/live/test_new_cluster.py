@@ -61,7 +61,8 @@ def test_lifecycle_from_a_release_file_to_removal(cluster: LocalCluster) -> None
 def test_the_way_out_of_a_wrong_cluster_address_works(cluster: LocalCluster, seal: str) -> None:
     if seal == "static":
         cluster.variables["holdfast_seal"] = {"static": {}}
-    cluster.variables["holdfast_node_id"] = "{{ inventory_hostname }} of the test"
+    suffix = "-of-the-test" if IS_VAULT else " of the test"  # Vault does not start with a space in its ID.
+    cluster.variables["holdfast_node_id"] = "{{ inventory_hostname }}" + suffix
     cluster.play("build")
 
     right = cluster.variables.copy()
