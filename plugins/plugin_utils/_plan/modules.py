@@ -15,7 +15,7 @@ from ...module_utils._base.results import ClusterInfo, NodeStatus
 from ...module_utils._base.symptoms import DENIED, Symptom
 from ...module_utils._features.status import reading
 from ...module_utils._features.status.mounts import Scope
-from .connection import RunModule as RunModule
+from .connection import RunModule as RunModule  # pylint: disable=useless-import-alias
 from .plan import Options
 
 NO_TOKEN: Options = {"token": "", "token_file": "", "token_command": []}

@@ -126,4 +126,5 @@ class TaskVariables:
 
 def _is_same(value: t.Any, other: t.Any) -> bool:
     """Return whether two untemplated values are certainly equal. Comparing encrypted ones would decrypt them."""
+    # pylint: disable-next=unidiomatic-typecheck
     return value is other or (type(value) is str and type(other) is str and value == other)
