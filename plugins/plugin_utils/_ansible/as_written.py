@@ -20,6 +20,7 @@ import typing as t
 from ansible import template
 from ansible.parsing import vault
 from ansible.plugins.loader import vars_loader
+from ansible.vars import plugins as vars_plugins
 
 from ...module_utils._base import ansible_yaml, secret_files
 from ...module_utils._base.errors import KeyStoreError
@@ -118,8 +119,15 @@ def _names_from_vars_plugins(loader: t.Any, sources: t.Iterable[str], host: t.An
     for plugin in map(vars_loader.get, list(vars_loader._plugin_instance_cache)):
         if plugin and plugin.ansible_name.rpartition(".")[2] != "host_group_vars":
             for directory, entities in itertools.product(directories, (host.get_groups(), [host])):
-                names.update(plugin.get_vars(loader, directory, entities))
+                names.update(_variables_from(plugin, loader, directory, entities))
     return names
+
+
+def _variables_from(plugin: t.Any, loader: t.Any, directory: str, entities: list[t.Any]) -> t.Any:
+    # Before ansible-core 2.20, a plugin may have get_host_vars and get_group_vars instead of get_vars.
+    if get_plugin_vars := getattr(vars_plugins, "get_plugin_vars", None):
+        return get_plugin_vars(loader, plugin, directory, entities)
+    return plugin.get_vars(loader, directory, entities)
 
 
 def _inventory_files(sources: t.Iterable[str]) -> t.Iterator[str]:

@@ -14,8 +14,10 @@ import sys
 import pytest
 import yaml
 from ansible.parsing.vault import VaultLib, VaultSecret
+from ansible.release import __version__ as ansible_version
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import DENIED
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template, Withheld
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
@@ -205,10 +207,21 @@ class VarsModule(BaseVarsPlugin):
         values = {"n1": "holdfast_proxy", "vault": "ansible_ssh_common_args"}
         return {values[entity.name]: "s3cr3t" for entity in entities if entity.name in values and path.endswith("old")}
 """
+VARS_PLUGINS = {"get_vars": VARS_PLUGIN}
+if version_numbers(ansible_version) < (2, 20):  # Later versions do not call these methods.
+    VARS_PLUGINS["get_host_vars"] = """
+class VarsModule:
+    def get_host_vars(self, name):
+        return {"holdfast_proxy": "s3cr3t"}
+
+    def get_group_vars(self, name):
+        return {"ansible_ssh_common_args": "s3cr3t"}
+"""
 
 
 @pytest.mark.slow
-def test_templates_and_encrypted_values_are_never_evaluated(tmp_path):
+@pytest.mark.parametrize("entry_point", VARS_PLUGINS)
+def test_templates_and_encrypted_values_are_never_evaluated(tmp_path, entry_point):
     def encrypted(text):
         return VaultLib().encrypt(text, VaultSecret(b"password")).decode()
 
@@ -217,7 +230,7 @@ def test_templates_and_encrypted_values_are_never_evaluated(tmp_path):
         "password": "password",
         "old/hosts": encrypted("[vault]\nn1 ansible_port=2222"),
         "old/host_vars/n1.yml": encrypted("ansible_password: s3cr3t"),
-        "plugins/decrypting.py": VARS_PLUGIN,
+        "plugins/decrypting.py": VARS_PLUGINS[entry_point],
         "extra.yml": encrypted('{"holdfast_token_command": "echo s3cr3t"}'),
         "old/group_vars/vault.yml": f"""
 ansible_become_password: !vault {json.dumps(ciphertext)}
