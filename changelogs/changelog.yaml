@@ -100,6 +100,8 @@ releases:
       - build, grow, rolling_restart, rotate_certificates - while a leader serves,
         a run that changes the version stops if it cannot save a snapshot first. Give
         it a token that may save one, or set ``holdfast_override=rollback_snapshot``.
+      - build, grow, upgrade, holdfast_node - a node ID that is no valid host name
+        is refused for Vault, which would not start. Set another ``holdfast_node_id``.
       - build, holdfast_node - A new ``holdfast_node_data_dir`` is refused if it is
         a copy from before the server's last write. Stop the server first, and then
         move its data.
@@ -424,7 +426,8 @@ releases:
     - since-0.9.0.yml
     - spare-data.yml
     - standby-reads.yml
-    release_date: '2027-01-05'
+    - vault-node-id.yml
+    release_date: '2027-01-08'
   0.2.0:
     changes:
       breaking_changes:

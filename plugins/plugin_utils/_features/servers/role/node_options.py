@@ -44,6 +44,7 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
         raise NothingChanged(error)
     if package.release:
         error = validation.release_error(package.release, options["storage"], options["non_voter"])
+        error = error or validation.node_id_error(package.release, options["node_id"] or "")
         names = [*options["settings"], *(item.name for item in hcl.parse(options["hcl"]))]
         error = error or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names)
         if error:
