@@ -46,7 +46,7 @@
       holdfast.raft.cluster_plan:
         playbook: drill
         step: plan
-        result: "{{ _hf_listed }}"
+        result: {results: "{{ _hf_listed.results }}"}
       register: holdfast_plan
       run_once: true
 

@@ -35,7 +35,7 @@
       holdfast.raft.cluster_plan:
         playbook: recover_secrets
         step: plan
-        result: "{{ _hf_listed }}"
+        result: {results: "{{ _hf_listed.results }}"}
       register: holdfast_plan
       run_once: true
 

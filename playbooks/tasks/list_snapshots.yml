@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 # Lists the target of the snapshot schedule on every host, if that is a directory. The hosts may not share it.
+# Use only the key `results`. Without hosts, the result has another key whose use is deprecated.
 - name: List the snapshots on each host
   holdfast.raft.snapshot_list:
     directory: "{{ holdfast_plan.listing.directory }}"

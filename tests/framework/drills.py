@@ -135,8 +135,13 @@ class Drill:
         assert "RUN: " in self.output, self.output
         report = json.JSONDecoder().raw_decode(self.output.split("RUN: ")[-1])[0]["holdfast_result_drill"]
         assert (report["verdict"], bool(status)) == (verdict, verdict in ("failed", "refused")), self.output
-        assert not list(self.scratch.iterdir())
+        self._check_end()
         return dict(report)
+
+    def _check_end(self) -> None:
+        """Check that the run has left no temporary file, and that this version uses nothing deprecated."""
+        assert not list(self.scratch.iterdir())
+        assert self.collections or "DEPRECATION WARNING" not in self.output, self.output
 
 
 class RecoverSecrets(Drill):
@@ -145,5 +150,5 @@ class RecoverSecrets(Drill):
     def finish(self, fails: bool = False) -> str:
         """Wait for the run, and return its output on one line."""
         assert bool(self.process.wait()) == fails, self.output
-        assert not list(self.scratch.iterdir())
+        self._check_end()
         return " ".join(self.output.split())

@@ -130,6 +130,8 @@ class Walk:
         if "holdfast.raft.migration_step" in task:  # It finds its steps by their names, which hides their keys.
             types = t.get_type_hints(MigrationPlan)
             return Value(frozenset(types), types, "migrate")
+        if "loop" in task:
+            return Value(frozenset({"results", *TASK_KEYS}), {})
         if PLAN_MODULE not in task:
             (action,) = [keyword for keyword in task if "." in keyword]
             return Value(frozenset(module_keys(action) | TASK_KEYS), {})
