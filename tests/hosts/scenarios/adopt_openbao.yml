@@ -17,15 +17,14 @@ steps:
     fails: FAILED!(?=.*\bui\b)(?=.*listener\.0\.0\.0\.0:8200\.tls_min_version)
   - unchanged: all
 
-  - variables: {holdfast_accept_differences: disable_standby_reads}
   - play: adopt
-    variables: {holdfast_confirm: production}
+    variables: {holdfast_confirm: production, holdfast_accept_differences: disable_standby_reads}
     interrupted: true
   - adopted: 1
   - play: status
     fails: adoption is not finished
   - play: adopt
-    variables: {holdfast_confirm: production}
+    variables: {holdfast_confirm: production, holdfast_accept_differences: disable_standby_reads}
     away: 1
   - adopted: 3
   - play: build

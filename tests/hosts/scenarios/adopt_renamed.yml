@@ -10,9 +10,8 @@ steps:
   - play: adopt
     variables: {holdfast_export_file: production.yml}
   - inventory: production.yml
-  - variables: {holdfast_accept_differences: disable_standby_reads}
   - play: adopt
-    variables: {holdfast_confirm: production}
+    variables: {holdfast_confirm: production, holdfast_accept_differences: disable_standby_reads}
     away: 1
   - adopted: 3
   # The second listener serves, and the backup still depends on the running server.
