@@ -45,6 +45,11 @@ counts:
   returned: success
   type: dict
   sample: {missing: 1, deleted: 0, different: 0, equal: 0, failed: 0, recovered: 1, conflicts: 0}
+recovered:
+  description: Whether it has written items, or would do so. The task also changes if it installs a program on the host.
+  returned: success
+  type: bool
+  sample: true
 """
 
 from ansible.module_utils.basic import AnsibleModule

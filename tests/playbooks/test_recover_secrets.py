@@ -50,6 +50,7 @@ def test_lost_items_come_back_and_later_changes_stay(program: str, tmp_path: pat
         output = RecoverSecrets(
             server, tmp_path, "-vvvv", holdfast_items="one/a, team/two/, sys/policies/acl/deploy", **given
         ).finish()
+        assert "recovered the items as listed above" in output
         assert f"one/a from {first}" in output
         assert f"team/two/ from {second}" in output
         assert server.request("GET", "one/a").json()["data"] == {"v": VALUE}

@@ -8,12 +8,15 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._plan.changes import has_changed
+from ..._plan.changes import changed_hosts
 from ..._plan.plan import Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
 
 
 def of_secret_recovery(inputs: RunInputs, _plan: Plan) -> t.Iterator[Change]:
-    if has_changed(inputs, "_hf_items"):
+    hosts = changed_hosts(inputs, inputs.play_hosts, "_hf_items")
+    if any(inputs.registered(host).result("_hf_items")["recovered"] for host in hosts):
         yield Change("recovered the items as listed above")
+    elif hosts:
+        yield Change(f"installed the programs that open snapshots on {', '.join(hosts)}")

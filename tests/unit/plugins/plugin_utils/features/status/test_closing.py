@@ -194,8 +194,14 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
         (
             "recover_secrets",
             HEALTHY,
-            {"registered": {"_hf_items": CHANGED}},
+            {"registered": {"_hf_items": {**CHANGED, "recovered": True}}},
             ["recovered the items as listed above", SERVES],
+        ),
+        (
+            "recover_secrets",
+            HEALTHY,
+            {"registered": {"_hf_items": {**CHANGED, "recovered": False}}},
+            ["installed the programs that open snapshots on n1, n2, n3", SERVES],
         ),
         (
             "build",
