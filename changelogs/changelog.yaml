@@ -367,6 +367,9 @@ releases:
         - If the hosts do not share their snapshot directory, ``latest`` may have
         restored an older snapshot.
 
+        - With ansible-core 2.22, sudo''s ``log_output`` recorded keys and tokens
+        on the hosts.
+
 
         **Several defaults are safer, and need a step.** OpenBao''s standbys forward
         reads, a changed ``write_only`` value is
@@ -391,6 +394,9 @@ releases:
       - export_config - no text of the server is evaluated when an export is applied.
         Export again, or search earlier exports for ``#jinja2:`` and the characters
         U+0085, U+2028 and U+2029.
+      - modules - with ansible-core 2.22, sudo's ``log_output`` no longer records
+        their secret options, such as TLS keys and static seal keys. The upgrade notes
+        say how to search earlier logs.
       - modules, node - no error quotes a response that is cut off. Replace any secret
         that follows ``closed the connection unexpectedly`` in the log of a job.
     fragments:
@@ -426,6 +432,7 @@ releases:
     - since-0.9.0.yml
     - spare-data.yml
     - standby-reads.yml
+    - sudo-output.yml
     - vault-node-id.yml
     release_date: '2027-01-08'
   0.2.0:

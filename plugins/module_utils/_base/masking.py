@@ -2,14 +2,18 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The masking of options that mix secrets with ordinary values, such as a seal.
+"""The masking of a module's secrets.
 
-Ansible masks each value in a `no_log` option wherever it occurs, even `file` or `2`. Since ansible-core 2.22, it does
-so for the rest of the run. These options therefore have the type `json`, and are masked as one string.
+Some options mix secrets with ordinary values, such as a seal. Ansible masks each value in a `no_log` option wherever it
+occurs, even `file` or `2`. Since ansible-core 2.22, it does so for the rest of the run. These options therefore have
+the type `json`, and are masked as one string.
 """
 
 from __future__ import annotations
 
+import contextlib
+import io
+import json
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -17,6 +21,7 @@ from ansible.module_utils.common.validation import check_type_jsonarg
 
 Spec = t.Mapping[str, t.Mapping[str, t.Any]]
 EMPTY = ("{}", "[]")
+SECRETS_KEY = "_ansible_new_secrets"
 
 
 def for_validation(spec: Spec) -> dict[str, t.Any]:
@@ -51,3 +56,17 @@ class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no
         for name in self.params:
             if name not in spec and name not in aliases and not name.startswith("_ansible_"):
                 self.params[name] = None  # It may be a misspelt secret option. The validation refuses its name.
+
+    def _record_module_result(self, o: dict[str, t.Any]) -> None:
+        """Print the result without any secret that it does not already contain.
+
+        ansible-core 2.22 adds all of the module's secrets in plain text, so that the controller can mask them. sudo's
+        `log_output` would record them.
+        """
+        if secrets := o.pop(SECRETS_KEY, None):
+            with contextlib.redirect_stdout(io.StringIO()) as stream:
+                super()._record_module_result(o)
+            text = stream.getvalue()
+            if contained := [secret for secret in secrets if json.dumps(secret)[1:-1] in text]:
+                o[SECRETS_KEY] = contained
+        super()._record_module_result(o)

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import subprocess
 import sys
 import typing as t
 
@@ -177,3 +178,36 @@ def test_the_api_modules_hide_only_secrets(lab: Lab, tmp_path: pathlib.Path, mon
     assert "seals" in run.results["unknown option"]["msg"]
     for name in ("restore", "empty", "text"):
         assert missing in run.results[name]["msg"]
+
+
+def module_output(module: str, **options: t.Any) -> str:
+    """Run a module in check mode as on a host, and return its standard output, which sudo can record."""
+    command = [sys.executable, "-m", f"ansible_collections.holdfast.raft.plugins.modules.{module}"]
+    arguments = json.dumps({"ANSIBLE_MODULE_ARGS": {**options, "_ansible_check_mode": True}})
+    environment = {**os.environ, "PYTHONPATH": str(COLLECTIONS)}
+    done = subprocess.run(command, input=arguments, env=environment, capture_output=True, text=True, check=False)
+    assert done.stdout, done.stderr
+    return done.stdout
+
+
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [
+        ("holdfast_node", {"seal": SEAL, "service_environment": ENVIRONMENT, "tls_key_content": "planted\nkey"}),
+        ("snapshot_job", {"_given": json.dumps({"token": "planted-token"})}),
+        ("snapshot_fetch", {"_given": json.dumps({"environment": ENVIRONMENT})}),
+    ],
+)
+def test_a_module_on_a_host_does_not_print_its_secret_options(module: str, options: Values) -> None:
+    output = module_output(module, **options, unknown=1)
+    assert json.loads(output)["failed"]
+    assert SECRET not in output
+
+
+def test_a_module_does_not_print_a_token_that_it_has_read(lab: Lab, tmp_path: pathlib.Path) -> None:
+    cluster = lab.cluster("n1")
+    (tmp_path / "token").write_text(cluster.token)
+    api = {"url": lab.nodes["n1"].url, "ca_cert": str(lab.tls / "ca.pem"), "token_file": str(tmp_path / "token")}
+    output = module_output("raft_peer", **api, node_ids=["old"], state="absent")
+    assert not json.loads(output).get("failed"), output
+    assert cluster.token not in output
