@@ -645,7 +645,7 @@ from ..module_utils._base.errors import RaftError
 from ..module_utils._base.hcl import redact
 from ..module_utils._base.lists import tidy
 from ..module_utils._base.products import HOLDFAST
-from ..module_utils._base.quiet_module import QuietModule
+from ..module_utils._base.quiet_module import HostModule
 from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
 from ..module_utils._features.recover_quorum.directory import DataDirectory
@@ -738,7 +738,7 @@ def _as_plan(inspection: Inspection, instance: Instance, network: NetworkFacts) 
 
 def main() -> None:
     needed = [("state", state, ("node_id", "api_addr")) for state in ("present", "planned", "restarted")]
-    module = QuietModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
+    module = HostModule(argument_spec=SPEC, required_if=needed, supports_check_mode=True)
     progress.reset()
     try:
         tidy(module.params, module.argument_spec)

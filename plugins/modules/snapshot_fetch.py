@@ -112,7 +112,7 @@ import time
 import typing as t
 
 from ..module_utils._base.errors import RaftError, Refused
-from ..module_utils._base.quiet_module import QuietModule
+from ..module_utils._base.quiet_module import HostModule
 from ..module_utils._cluster.backup import choice, history
 from ..module_utils._cluster.backup.elsewhere import Elsewhere
 from ..module_utils._cluster.backup.names import file_safe
@@ -194,7 +194,7 @@ def _check_one_candidate(place: str, candidates: t.Sequence[str]) -> None:
 
 
 def main() -> None:
-    module = QuietModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
+    module = HostModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
     if not module.params["_given"]:
         module.fail_json(msg="snapshot_fetch needs its action plugin: call it as holdfast.raft.snapshot_fetch")
     if not module.get_bin_path("rclone"):

@@ -143,7 +143,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base import progress
 from ..module_utils._base.errors import RaftError, Sealed, TimedOut, Unreachable, explain_host_error
-from ..module_utils._base.quiet_module import QuietModule
+from ..module_utils._base.quiet_module import HostModule
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster.backup.schedule import Schedule
 from ..module_utils._features.snapshot import job, timer
@@ -238,7 +238,7 @@ def forked(module: AnsibleModule, installation: timer.Timer) -> None:
 def main() -> None:
     # The action plugin passes secrets as one JSON text. As separate values, Ansible would mask each of them everywhere,
     # even `true`.
-    module = QuietModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
+    module = HostModule(argument_spec={**SPEC, "_given": {"type": "str", "no_log": True}}, supports_check_mode=True)
     params = module.params
     result = {}
     if not params["_given"]:

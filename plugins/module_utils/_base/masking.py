@@ -14,6 +14,7 @@ from __future__ import annotations
 import contextlib
 import io
 import json
+import os
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -37,6 +38,12 @@ def _unmasked(spec: Spec, names: t.Iterable[str]) -> dict[str, t.Any]:
     return {**spec, **{name: {**spec[name], "no_log": False} for name in names}}
 
 
+def _occurs_in_json(secret: str, document: str) -> bool:
+    """Return whether a string in the document has the secret in a form that Ansible masks: plain, or as JSON."""
+    forms = (secret, json.dumps(secret)[1:-1], json.dumps(secret, ensure_ascii=False)[1:-1])
+    return any(json.dumps(form)[1:-1] in document for form in forms)
+
+
 class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no types
     """A module that masks a secret JSON option as a whole, unless it is empty. It never shows an unknown option."""
 
@@ -57,16 +64,19 @@ class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no
             if name not in spec and name not in aliases and not name.startswith("_ansible_"):
                 self.params[name] = None  # It may be a misspelt secret option. The validation refuses its name.
 
-    def _record_module_result(self, o: dict[str, t.Any]) -> None:
-        """Print the result without any secret that it does not already contain.
+    def is_output_recorded(self) -> bool:
+        """Return whether sudo's `log_output` may record what the module prints."""
+        return "SUDO_USER" in os.environ
 
-        ansible-core 2.22 adds all of the module's secrets in plain text, so that the controller can mask them. sudo's
-        `log_output` would record them.
+    def _record_module_result(self, o: dict[str, t.Any]) -> None:
+        """Print the result. If that may be recorded, add no secret that it does not already contain.
+
+        ansible-core 2.22 adds all of the module's secrets in plain text, so that the controller can mask them.
         """
-        if secrets := o.pop(SECRETS_KEY, None):
+        if self.is_output_recorded() and SECRETS_KEY in o:
+            secrets = o.pop(SECRETS_KEY)
             with contextlib.redirect_stdout(io.StringIO()) as stream:
                 super()._record_module_result(o)
-            text = stream.getvalue()
-            if contained := [secret for secret in secrets if json.dumps(secret)[1:-1] in text]:
+            if contained := [secret for secret in secrets if _occurs_in_json(secret, stream.getvalue())]:
                 o[SECRETS_KEY] = contained
         super()._record_module_result(o)

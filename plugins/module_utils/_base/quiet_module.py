@@ -23,3 +23,11 @@ class QuietModule(MaskingModule):
 
     def fail_json(self, msg: str, **kwargs: t.Any) -> None:
         super().fail_json(msg=msg, **{**kwargs, "invocation": {}})
+
+
+class HostModule(QuietModule):
+    """A module that brings secrets to a host, usually with `become`."""
+
+    def is_output_recorded(self) -> bool:
+        """Assume that it is, because `sudo su -` leaves no sign of sudo in the environment."""
+        return True

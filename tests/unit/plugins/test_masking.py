@@ -18,6 +18,7 @@ import ansible_runner
 import pytest
 from framework import COLLECTIONS
 
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
 pytestmark = pytest.mark.slow
@@ -52,6 +53,16 @@ VARIABLES = {
 NODE_OPTIONS = {"seal": "{{ seal }}", "audit": ["{{ file_device }}"], "service_environment": "{{ variables }}"}
 ROLE_VARIABLES = {f"holdfast_node_{name}": value for name, value in NODE_OPTIONS.items()}
 SHARED_VARIABLES = {"holdfast_release": "openbao 2.6.2", "holdfast_seal": "{{ seal }}", "holdfast_audit": ""}
+MASKS_ON_CONTROLLER = module_base.register_secrets is not None  # Only then are items and quoted secrets masked.
+QUOTING_MODULE = """
+import json
+from ansible_collections.holdfast.raft.plugins.module_utils._base.masking import MaskingModule
+
+module = MaskingModule({"password": {"no_log": True}, "is_quoted": {"type": "bool"}})
+password = module.params["password"]
+text = json.dumps(password) if module.params["is_quoted"] else password
+module.exit_json(msg="the server says " + text, invocation={})
+"""
 
 
 class Run(t.NamedTuple):
@@ -204,10 +215,35 @@ def test_a_module_on_a_host_does_not_print_its_secret_options(module: str, optio
     assert SECRET not in output
 
 
-def test_a_module_does_not_print_a_token_that_it_has_read(lab: Lab, tmp_path: pathlib.Path) -> None:
+def test_a_module_under_sudo_does_not_print_a_token_that_it_has_read(
+    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("SUDO_USER", "deploy")
     cluster = lab.cluster("n1")
     (tmp_path / "token").write_text(cluster.token)
     api = {"url": lab.nodes["n1"].url, "ca_cert": str(lab.tls / "ca.pem"), "token_file": str(tmp_path / "token")}
     output = module_output("raft_peer", **api, node_ids=["old"], state="absent")
     assert not json.loads(output).get("failed"), output
     assert cluster.token not in output
+
+
+@pytest.mark.parametrize("is_quoted", [False, True])
+def test_a_secret_in_the_result_is_masked_under_sudo(
+    is_quoted: bool, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("ANSIBLE_LIBRARY", str(tmp_path / "library"))
+    (tmp_path / "library").mkdir()
+    (tmp_path / "library" / "quoting.py").write_text(QUOTING_MODULE)
+    options = {"password": '{{ text }}"é', "is_quoted": is_quoted and MASKS_ON_CONTROLLER}
+    quoting = {"name": "quoting", "quoting": options, "environment": {"SUDO_USER": "deploy"}}
+    run = run_plays(tmp_path, [{"tasks": [quoting]}])
+    assert run.results["quoting"]["msg"].startswith("the server says ")
+
+
+def test_without_sudo_a_token_is_masked_wherever_ansible_masks(
+    tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("SUDO_USER", raising=False)
+    looping = task("loop", "api_objects", url="http://127.0.0.1:1", token="{{ item }}", unknown=1)
+    looping |= {"loop": ["{{ text }}"], "no_log": not MASKS_ON_CONTROLLER}
+    assert failed(run_plays(tmp_path, [{"tasks": [looping]}])) == {"loop"}
