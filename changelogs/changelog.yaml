@@ -100,7 +100,7 @@ releases:
       - build, grow, rolling_restart, rotate_certificates - while a leader serves,
         a run that changes the version stops if it cannot save a snapshot first. Give
         it a token that may save one, or set ``holdfast_override=rollback_snapshot``.
-      - build, grow, upgrade, holdfast_node - a node ID that is no valid host name
+      - build, grow, upgrade, holdfast_node - a node ID such as ``a b`` or ``2001:db8::a``
         is refused for Vault, which would not start. Set another ``holdfast_node_id``.
       - build, holdfast_node - A new ``holdfast_node_data_dir`` is refused if it is
         a copy from before the server's last write. Stop the server first, and then
