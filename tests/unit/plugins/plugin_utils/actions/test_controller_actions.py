@@ -11,7 +11,7 @@ from unittest import mock
 
 import pytest
 from ansible.errors import AnsibleActionFail
-from framework import ROOT
+from framework import COLLECTIONS
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import api, files
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate import action as migration
@@ -164,7 +164,7 @@ def test_a_crash_below_a_step_shows_its_exception_without_the_secrets(tmp_path, 
         **os.environ,
         "HOLDFAST_FORK": forks,
         "PYTHONPATH": str(tmp_path),
-        "ANSIBLE_COLLECTIONS_PATH": str(ROOT / "build"),
+        "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS),
     }
     command = [sys.executable, "-m", "ansible", "playbook", "-v", "play.yml"]
     process = subprocess.run(
