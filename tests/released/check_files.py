@@ -21,7 +21,7 @@ from pathlib import Path
 
 from check_data import run_check
 from faults import report
-from files import FOLDER, RELEASE_FILE, SECRET_PATH, Controller, edit_texts
+from files import FOLDER, RELEASE_FILE, SECRET_PATH, Controller, declared_users, edit_texts
 from servers import Server, environment, locked, ports, wait_for
 from sets import NEW, unpack
 
@@ -125,6 +125,22 @@ def unfinished_migration(checkout: Path, folder: Path) -> Iterator[str]:
             yield "the old cluster runs"
 
 
+def write_only(checkout: Path, folder: Path) -> Iterator[str]:
+    """Check that the recorded hashes still tell a changed password from an unchanged one."""
+    with Controller(checkout, folder).stopping_servers() as controller:
+        server = controller.client()
+
+        def logs_in(name: str, password: str) -> bool:
+            return server.ask("POST", f"auth/userpass/login/{name}", {"password": password}).status == 200
+
+        controller.play("build")
+        controller.play("configure", holdfast_config=declared_users(ann="first of ann", bob="second of bob"))
+        if not logs_in("ann", "chosen by ann"):
+            yield "an unchanged password is sent again"
+        if not logs_in("bob", "second of bob"):
+            yield "a changed password is not sent"
+
+
 def installed(checkout: Path, folder: Path) -> Iterator[str]:
     """Check that the role keeps the installation of a stopped OpenBao, and sets disable_standby_reads."""
     replace_program(folder)
@@ -169,6 +185,7 @@ CHECKS: dict[str, Callable[[Path, Path], Iterator[str]]] = {
     "snapshot-job": snapshot_job,
     "unfinished-migration": unfinished_migration,
     "unfinished-restore": unfinished_restore,
+    "write-only": write_only,
 }
 
 

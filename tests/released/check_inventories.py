@@ -24,7 +24,7 @@ from versions import LATEST
 HERE = Path(__file__).resolve().parent
 
 # The changelog's upgrade steps, as replacements in the recorded inventory and requests.
-UPGRADE_STEPS = {"generate_lease: true": "generate_lease: false", '"generate_lease": true': '"generate_lease": false'}
+UPGRADE_STEPS: dict[str, str] = {}
 
 
 class Site:

@@ -19,6 +19,15 @@ SECRET_PATH = "app/password"
 RELEASE_FILE = "bao_2.6.2_linux_x86_64.zip"
 
 
+def declared_users(**passwords: str) -> list[dict[str, Any]]:
+    """Return the entries of `holdfast_config` for users with these passwords."""
+    entries: list[dict[str, Any]] = [{"path": "sys/auth/userpass", "data": {"type": "userpass"}}]
+    for name, password in passwords.items():
+        path = f"auth/userpass/users/{name}"
+        entries.append({"path": path, "data": {"token_ttl": "1h"}, "write_only": {"password": password}})
+    return entries
+
+
 def edit_texts(folder: Path, edit: Callable[[str], str]) -> None:
     """Apply `edit` to each text file below `folder`."""
     for path in folder.rglob("*"):

@@ -23,7 +23,7 @@ from pathlib import Path
 from typing import Any
 
 from faults import Fault
-from files import FOLDER, RELEASE_FILE, SECRET_PATH, Controller, edit_texts
+from files import FOLDER, RELEASE_FILE, SECRET_PATH, Controller, declared_users, edit_texts
 from servers import environment, locked
 from sets import pack
 from versions import COMMITS
@@ -136,6 +136,16 @@ def installed(checkout: Path, folder: Path, first_version: str = "") -> None:
     (folder / "holdfast/opt/current/bin/bao").unlink()
 
 
+def write_only(checkout: Path, folder: Path) -> None:
+    """Apply the passwords of two users. One of them then changes hers, so a second sending would show."""
+    entries = declared_users(ann="first of ann", bob="first of bob")
+    write_inventory(folder, {"holdfast": 26090}, holdfast_config=entries)
+    with Controller(checkout, folder).stopping_servers() as controller:
+        controller.play("build")
+        controller.client().require("POST", "auth/userpass/users/ann/password", {"password": "chosen by ann"})
+    remove_programs(folder)
+
+
 def save(folder: Path, archive: Path) -> None:
     """Pack a set without logs, and without the name of its folder."""
     for path in [*folder.glob("ansible"), *folder.glob("*/log")]:
@@ -154,6 +164,7 @@ def main() -> None:
         "unfinished-migration": lambda folder: unfinished_migration(checkout, folder),
         "installed": lambda folder: installed(checkout, folder),
         "installed-without-record": lambda folder: installed(checkout, folder, "0.5.0"),
+        "write-only": lambda folder: write_only(checkout, folder),
     }
     for name in sys.argv[3:]:
         with locked(name), tempfile.TemporaryDirectory(prefix="holdfast-files-") as folder:

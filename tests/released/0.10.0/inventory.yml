@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# An inventory for version 0.9.0. The check adds the hosts.
+# An inventory for version 0.10.0. The check adds the hosts.
 holdfast:
   vars:
     holdfast_cluster_name: shop
@@ -46,7 +46,7 @@ holdfast:
       - {path: transit/keys/orders, data: {type: aes256-gcm96}}
       - {path: transit/keys/orders/config, data: {auto_rotate_period: 720h}}
       - {path: pki/config/urls, data: {ocsp_servers: ["https://shop.test/v1/pki/ocsp"]}}
-      - {path: pki/roles/jobs, data: {allowed_domains: jobs.test, allow_subdomains: true, generate_lease: true}}
+      - {path: pki/roles/jobs, data: {allowed_domains: jobs.test, allow_subdomains: true, generate_lease: false}}
       - {path: sys/auth/cert, data: {type: cert}}
       - path: auth/cert/certs/web
         data:
@@ -66,6 +66,7 @@ holdfast:
       - {path: auth/token/roles/jobs, data: {token_type: batch, orphan: true, renewable: false}}
       - {path: auth/approle/role/jobs, data: {token_policies: [web], token_ttl: 5m, token_type: batch}}
       - {path: sys/auth/jobs, data: {type: userpass, config: {token_type: default-batch}}}
+      - {path: auth/jobs/users/bob, data: {token_ttl: 1h}, create_only: {password: "{{ shop_password }}"}}
     holdfast_override: [closed_ports]
     holdfast_firewall: false
     holdfast_zone: east
