@@ -281,12 +281,12 @@ def test_check_mode_and_bad_variables_restore_nothing(
 # A step lasts for as long as its process is there. Each victim is identified by a word in its command line.
 STEPS = {"download": "hanging-rclone", "restore": "-config=server.json"}
 KILLS = [
-    ("download", "memfd_create", False),
+    ("download", "main(program)", False),
     *(pytest.param("download", victim, False, marks=gate) for victim in ("playbook", "worker", "hanging-rclone")),
     *(pytest.param("restore", victim, True, marks=gate) for victim in ("playbook", "worker", "offer(source")),
     *(
         pytest.param("restore", victim, False, marks=gate)
-        for victim in ("playbook", "worker", "memfd_create", "bwrap", "import main; main()", "-config=")
+        for victim in ("playbook", "worker", "main(program)", "bwrap", "import main; main()", "-config=")
     ),
 ]
 

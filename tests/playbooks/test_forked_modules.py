@@ -6,6 +6,7 @@ from __future__ import annotations
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -14,8 +15,6 @@ from framework import ROOT
 from framework.single_server import HOLDFAST, SingleServer
 
 from tools.checkout import collections_path
-
-pytestmark = pytest.mark.gate
 
 SECRET = "s.never-show-this-token"
 UNREACHABLE = {"url": ["https://127.0.0.1:1"], "token": SECRET}
@@ -65,8 +64,8 @@ def run(place: pathlib.Path, play: dict, **environment: str) -> str:
 
 def results(place: pathlib.Path, **environment: str) -> tuple[dict, str]:
     """Run the tasks in an empty `place`, and return their results and the playbook's output."""
-    for name in ("file", "link"):
-        (place / name).unlink(missing_ok=True)
+    (place / "link").unlink(missing_ok=True)
+    shutil.rmtree(place / "directory", ignore_errors=True)
     tasks = [{**task, "register": f"r_{name}", "ignore_errors": True} for name, task in TASKS.items()]
     every = ", ".join(f"'{name}': r_{name}" for name in TASKS)
     tasks.append(
@@ -95,12 +94,14 @@ def test_both_ways_give_the_same_results(tmp_path: pathlib.Path) -> None:
     )
 
 
+@pytest.mark.gate
 def test_the_controller_needs_no_home_directory_of_its_account(tmp_path: pathlib.Path) -> None:
     """Ansible puts a host's temporary files into that directory."""
     run(tmp_path, {"tasks": [TASKS["file"]]}, ANSIBLE_REMOTE_TMP="/dev/null/tmp")
     assert (tmp_path / "directory").is_dir()
 
 
+@pytest.mark.gate
 def test_the_snapshot_job_is_installed_on_the_host_after_the_controller_made_its_token(tmp_path: pathlib.Path) -> None:
     """The host's Python is a script that asks for a token once, so that the test needs neither systemd nor root."""
     python, calls = tmp_path / "python", tmp_path / "calls"

@@ -48,7 +48,7 @@ def test_every_module_for_hosts_loads_on_the_oldest_python(python: str, tmp_path
 @pytest.mark.root(reason="only root can give a program to another account")
 @pytest.mark.skipif(not LIVE, reason="no BAO_BIN names the program of an OpenBao or a Vault")
 def test_a_scheduled_snapshot_with_an_audit_device_passes_the_drill(python: str, tmp_path: pathlib.Path) -> None:
-    """The sandbox has no capability, so it must create the audit log's directories. This Python has no memfd_create."""
+    """The sandbox has no capability, so it must create the audit log's directories."""
     (tmp_path / "private").mkdir()
     program = shutil.copy(LIVE, tmp_path / "private")
     for path in (program, tmp_path / "private"):

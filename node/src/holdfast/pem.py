@@ -7,15 +7,19 @@ OpenSSL silently skips a block that is indented, or that follows a byte order ma
 from __future__ import annotations
 
 import contextlib
+import ctypes
 import os
 import re
 import ssl
+import sys
 import tempfile
 from collections.abc import Iterator
 from pathlib import Path
+from typing import IO
 
 from holdfast.decoding import decode_among_notes
 
+_CLOSE_ON_EXEC = 1  # MFD_CLOEXEC
 # The ends of the labels of each kind of block.
 CERTIFICATE = ("CERTIFICATE",)
 KEY = ("PRIVATE KEY",)
@@ -88,6 +92,16 @@ def load_pair(context: ssl.SSLContext, certificate: str, key: str) -> None:
         context.load_cert_chain(certificate_path, key_path, password=bytes)
 
 
+def _memory_file() -> IO[bytes]:
+    """Return a file without a name. This calls the C library, as portable builds of Python lack `os.memfd_create`."""
+    if sys.platform != "linux":
+        return tempfile.TemporaryFile()
+    descriptor = ctypes.CDLL(None, use_errno=True).memfd_create(b"pem", _CLOSE_ON_EXEC)
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return open(descriptor, "w+b")
+
+
 @contextlib.contextmanager
 def _blocks_of(path: str, kind: tuple[str, ...]) -> Iterator[str]:
     """Yield a path from which OpenSSL reads only a file's blocks of one kind. On Linux, no copy reaches a disk."""
@@ -95,7 +109,7 @@ def _blocks_of(path: str, kind: tuple[str, ...]) -> Iterator[str]:
     if content == Path(path).read_bytes():
         yield path
         return
-    with open(os.memfd_create("pem"), "w+b") if hasattr(os, "memfd_create") else tempfile.TemporaryFile() as stream:
+    with _memory_file() as stream:
         stream.write(content)
         stream.seek(0)
         yield f"/dev/fd/{stream.fileno()}"

@@ -14,11 +14,11 @@ import contextlib
 import os
 import re
 import ssl
-import tempfile
 import typing as t
 
 from .._base import pem, secret_files
 from .._base.errors import RaftError
+from .._base.memory_file import memory_file
 from .._base.reading import decode
 
 PARTIAL_CHAIN = getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)  # OpenSSL's flag, which has a name since Python 3.10
@@ -115,7 +115,7 @@ def _blocks_of(path: str, kind: tuple[str, ...]) -> t.ContextManager[str]:
 @contextlib.contextmanager
 def unnamed_file(text: str) -> t.Iterator[str]:
     """Provide a path from which OpenSSL can read `text`. No file is left behind, and on Linux none reaches a disk."""
-    with open(os.memfd_create("pem"), "w+b") if hasattr(os, "memfd_create") else tempfile.TemporaryFile() as stream:
+    with memory_file() as stream:
         stream.write(text.encode())
         stream.seek(0)
         yield f"/dev/fd/{stream.fileno()}"

@@ -25,6 +25,7 @@ from ansible.module_utils import basic
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
+from ...module_utils._base.memory_file import memory_file
 from .versions import CORE
 
 Values = t.Dict[str, t.Any]
@@ -44,10 +45,8 @@ JSON = "ansible.module_utils.common.json"
 CLEAN = "ansible.vars.clean"
 UNSAFE = "ansible.utils.unsafe_proxy"
 INTERNAL = "ansible.module_utils._internal"
-# The private and optional names that a fork needs. They are looked up late, so that a missing one only turns the fork
-# off.
+# The private names that a fork needs. They are looked up late, so that a missing one only turns the fork off.
 NEEDED = [
-    "os:memfd_create",
     "ansible.module_utils.basic:_ANSIBLE_ARGS",
     "ansible.plugins.action:ActionBase._update_module_args",
     "ansible.plugins.action:ActionBase._compute_environment_string",
@@ -129,7 +128,7 @@ def _execute_module(
     action._compute_environment_string(environment)
     request = _encode({"ANSIBLE_MODULE_ARGS": arguments})
     # Files in memory: the output may contain secrets, and a pipe would stay open in any daemon that the module starts.
-    with open(os.memfd_create("stdout"), "w+b") as output, open(os.memfd_create("stderr"), "w+b") as errors:
+    with memory_file() as output, memory_file() as errors:
         pid = os.fork()
         if not pid:
             _run_and_exit(name, request, environment, action._loader.get_basedir(), (output.fileno(), errors.fileno()))

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 import textwrap
 from collections.abc import Callable
@@ -34,6 +35,13 @@ def test_every_ca_of_a_file_is_trusted(tmp_path: Path, form: str) -> None:
     pem.load_cas(context, str(path))
     assert len(context.get_ca_certs()) == 2
     assert len(TlsMaterial(pem.read(path)).context().get_ca_certs()) == 2
+
+
+def test_the_copy_of_a_key_stays_in_memory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delattr(os, "memfd_create", raising=False)
+    (tmp_path / "key").write_text("a note\n-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n")
+    with pem._blocks_of(str(tmp_path / "key"), pem.KEY) as path:
+        assert str(Path(path).readlink()).startswith("/memfd:")
 
 
 def test_a_ca_that_is_commented_out_is_not_read(tmp_path: Path) -> None:

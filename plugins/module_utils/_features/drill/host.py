@@ -23,12 +23,12 @@ import resource
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 import typing as t
 
 from ..._base.errors import ArchiveError, RaftError, Refused
+from ..._base.memory_file import memory_file
 from ..._base.products import KINDS
 from ..._base.reading import decode
 from ..._cluster.backup.elsewhere import Elsewhere
@@ -47,8 +47,8 @@ from .selection import Selection
 
 # The Python code that loads this program from standard input. Its argument is the size of the zip application.
 START = (
-    "import os, sys, tempfile; program = open(os.memfd_create('drill'), 'w+b') if hasattr(os, 'memfd_create') else "
-    "tempfile.TemporaryFile(); program.write(sys.stdin.buffer.read(int(sys.argv[1]))); program.flush(); "
+    "import sys, tempfile; program = tempfile.TemporaryFile(dir='/dev/shm'); "
+    "program.write(sys.stdin.buffer.read(int(sys.argv[1]))); program.flush(); "
     f"sys.path.insert(0, '/proc/self/fd/%d' % program.fileno()); from {__name__} import main; main(program)"
 )
 HEARTBEAT_S = 0.5
@@ -67,7 +67,7 @@ class Drill:
         self._report = report
         self.extra_fields: dict[str, t.Any] = {}
         self._schedule = Schedule(**order.schedule) if order.schedule else None
-        self._snapshot = _anonymous_file()
+        self._snapshot = memory_file()
         self._files = {isolation.PROGRAM: program, isolation.SNAPSHOT: self._snapshot}
         self._package_size = order.sizes.get("package", 0)
 
@@ -79,7 +79,7 @@ class Drill:
         memory.check(order.sizes.get("snapshot", 0), self._package_size)
         report.sha256 = _copy(source, self._snapshot, order.sizes.get("snapshot", 0))
         if order.package:
-            self._files[order.package] = _anonymous_file()
+            self._files[order.package] = memory_file()
             _copy(source, self._files[order.package], self._package_size)
         selection = self._download(self._schedule) if self._schedule else None
         report.size = self._snapshot.tell()
@@ -233,13 +233,6 @@ def _key(value: str) -> str:
         return value
     content = pathlib.Path(value[len("file://") :]).read_bytes()
     return content.hex() if len(content) == 32 else decode(content).strip()
-
-
-def _anonymous_file() -> t.BinaryIO:
-    """Return a file in memory that has no name. Some builds of Python lack memfd_create."""
-    if hasattr(os, "memfd_create"):
-        return os.fdopen(os.memfd_create("drill"), "w+b")
-    return t.cast(t.BinaryIO, tempfile.TemporaryFile(dir="/dev/shm"))
 
 
 def _copy(source: t.BinaryIO, target: t.BinaryIO, size: int) -> str:

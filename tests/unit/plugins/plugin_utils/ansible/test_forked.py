@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 
 import pytest
@@ -14,7 +13,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import fork
 @pytest.fixture(autouse=True)
 def usual_controller(monkeypatch):
     monkeypatch.delenv(forked.SWITCH, raising=False)
-    monkeypatch.setattr(os, "memfd_create", print, raising=False)
     assert forked.can_fork()
 
 
@@ -38,4 +36,4 @@ def test_the_switch(monkeypatch, value, forks):
 def test_a_missing_library_is_left_for_the_module_to_report(monkeypatch):
     monkeypatch.setitem(sys.modules, "requests", None)
     preloading.preload()
-    assert f"{forked.PACKAGES['holdfast.raft']}.raft_info" in sys.modules
+    assert f"{forked.PACKAGES['holdfast.raft']}.raft_join" in sys.modules
