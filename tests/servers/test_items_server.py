@@ -136,6 +136,49 @@ def test_a_token_that_cannot_raise_max_versions_removes_no_version(server):
     assert "max_versions removes version 1" in run(token=token, overwrite=True)[0]
 
 
+def test_a_secrets_limit_below_its_mounts_removes_no_version(server):
+    server.call("secret/metadata/team/db", max_versions=3)
+    run = Run(server, "secret/team/db")
+    server.call("secret/destroy/team/db", versions=[3])
+    assert "max_versions may remove version 1" in run(overwrite=True, check=True)[0]
+    assert run() == ["deleted: secret/team/db (recovered; version 3 is now 4)"]
+    assert history(server) == ["value-1", "value-2", None, "value-3"]
+    assert server.read("secret/metadata/team/db")["max_versions"] == 3
+
+
+def test_a_secret_with_the_key_path_comes_back_or_fails(server):
+    run = Run(server, "plain/a")
+    run.found["plain/a"]["secrets"]["plain/a"]["versions"] = {"": '{"path":"/srv/backups"}'}
+    (line,) = run(overwrite=True)
+    is_stored = server.read("plain/a") == {"path": "/srv/backups"}
+    assert ("(recovered" in line, line.startswith("failed")) == (is_stored, not is_stored)
+
+
+@pytest.mark.parametrize(
+    ("path", "sent", "stored", "failed"),
+    [
+        ("plain/a", "value-1", "other", "plain/a"),
+        ("secret/data/team/db", "value-2", "other", "secret/team/db"),
+        ("secret/metadata/team/db", "ada", "bob", "secret/team/db"),
+        ("secret/config", "15", "16", "secret/"),
+        ("sys/mounts/secret", "Teams", "Others", "secret/"),
+        (POLICY, "first", "second", POLICY),
+    ],
+)
+def test_what_the_server_stores_differently_is_not_recovered(server, path, sent, stored, failed):
+    class Altering(LiveCluster):
+        def write(self, target, body):
+            text = body if isinstance(body, str) else json.dumps(body)
+            super().write(target, text.replace(sent, stored) if target == path else text)
+
+    run = Run(server, ["secret/", "plain/a", POLICY])
+    for deleted in ("sys/mounts/secret", "plain/a", POLICY):
+        server.call(deleted, "DELETE")
+    lines = run(live=Altering)
+    assert [line.split()[:2] for line in lines if "(recovered" not in line] == [["failed:", failed]]
+    assert history(server)[-1] == "value-3"
+
+
 def test_a_token_that_only_writes_data_recovers_a_secret_without_settings(server):
     server.call("secret/metadata/team/db", max_versions=0, custom_metadata={})
     policy = 'path "secret/data/*" { capabilities = ["read", "create", "update"] }\n'

@@ -34,10 +34,18 @@ def surviving_numbers(metadata: Fields) -> list[int]:
 
 
 def kept_count(settings: Fields, mount_settings: Fields | None) -> int:
-    """Return how many versions a write keeps. If the mount's settings are unknown, return the lowest possible count."""
+    """Return how many versions a write keeps on every product. `mount_settings` is None if they are unknown.
+
+    OpenBao since 2.7.3 obeys the secret's own limit. The others obey the mount's if that is higher.
+    """
     secret_limit: int = settings.get("max_versions", 0)
     mount_limit: int = 1 if mount_settings is None else mount_settings.get("max_versions", 0)
-    return max(secret_limit, mount_limit) or DEFAULT_MAX_VERSIONS
+    return secret_limit or mount_limit or DEFAULT_MAX_VERSIONS
+
+
+def is_kept_count_certain(settings: Fields, mount_settings: Fields | None) -> bool:
+    """Return whether no product keeps more versions than `kept_count` says."""
+    return mount_settings is not None and mount_settings.get("max_versions", 0) <= kept_count(settings, mount_settings)
 
 
 def describe(numbers: t.Sequence[int]) -> str:

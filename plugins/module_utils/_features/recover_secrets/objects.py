@@ -40,6 +40,7 @@ class Recoverable(abc.ABC):
         self.has_value = True  # False for a secret of which the snapshot has only metadata.
         self.is_begun = False  # Whether this run has written at least one of a secret's versions.
         self.is_written = self.has_conflict = False
+        self.misstored: list[str] = []  # What a read after the write has returned differently.
 
     @property
     def listed_path(self) -> str:
@@ -49,7 +50,7 @@ class Recoverable(abc.ABC):
     def fail(self, reason: str) -> None:
         self.state = FAILED
         self.notes = [reason]
-        if self.is_begun:
+        if self.is_begun and not self.misstored:
             self.notes.append("it is partly written, so an older version may be current")
 
     def is_due(self, overwrite: bool) -> bool:
@@ -69,11 +70,29 @@ class Recoverable(abc.ABC):
 
     @abc.abstractmethod
     def write(self, live: LiveCluster) -> None:
-        """Write the object, or raise Conflict."""
+        """Write the object and read it back, or raise Conflict."""
 
     def _note_differences(self, kind: str, names: t.Collection[str]) -> None:
         if names:
             self.notes.append(f"{kind} that differ: {', '.join(names)}")
+
+    def _note_misstored(self, kind: str, names: t.Collection[str]) -> None:
+        if names:
+            self.misstored.append(f"{kind} {', '.join(names)}")
+
+    def _check_value(self, label: str, stored: str, written: str) -> None:
+        if not stored:
+            self.misstored.append(label)
+        elif stored != written:
+            self._note_misstored(f"in {label} the keys", values.differing_keys(stored, written))
+
+    @contextlib.contextmanager
+    def _if_readable(self) -> t.Iterator[None]:
+        """Note it if the token may not read back what it has written, as after a change of its own policy."""
+        try:
+            yield
+        except Forbidden:
+            self.notes.append("the token may not read it back")
 
 
 def checked_write(live: LiveCluster, path: str, body: str | Fields, is_stored: t.Callable[[], bool]) -> None:
@@ -146,6 +165,7 @@ class PlainSecret(Recoverable):
         if self._read(live) != self._compared_value:
             raise Conflict
         live.write(self.name, self._value)
+        self._check_value("the secret", self._read(live), self._value)
 
 
 class Policy(Recoverable):
@@ -169,13 +189,14 @@ class Policy(Recoverable):
         if live.read(self.name) != self._compared_policy:
             raise Conflict
 
-        def is_stored() -> bool:
-            new_policy = live.read(self.name) or {}
-            return values.policy(new_policy) == self._fields
+        def differences() -> Fields:
+            return values.changes(values.policy(live.read(self.name) or {}), self._fields)
 
         old_policy = self._compared_policy or {}
         body = {**self._fields, "cas": old_policy.get("version", -1)}
-        checked_write(live, self.name, body, is_stored)
+        checked_write(live, self.name, body, lambda: not differences())
+        with self._if_readable():
+            self._note_misstored("the fields", differences())
 
 
 class Mount(Recoverable):
@@ -234,6 +255,17 @@ class Mount(Recoverable):
             except ApiError as exc:
                 if not (exc.says(server_texts.PATH_IN_USE) and self._is_mounted(live)):
                     raise
+        with self._if_readable():
+            self._read_back(live)
+
+    def _read_back(self, live: LiveCluster) -> None:
+        if self._settings:
+            stored = values.settings(live.read(f"{self.name}config") or {})
+            self._note_misstored("the settings", values.changes(stored, self.saved_settings))
+        mount = live.read(self._path) or {}
+        self._note_misstored("the tuned settings", values.changes(_tunable(mount), _tunable(self._entry)))
+        if self._actual is None and mount:
+            self._note_misstored("the fixed settings", values.changes(_fixed(mount), _fixed(self._entry)))
 
     def _is_mounted(self, live: LiveCluster) -> bool:
         """Return whether the cluster has this very mount, as it does after a request whose response was lost."""

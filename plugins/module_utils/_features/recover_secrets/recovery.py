@@ -146,9 +146,15 @@ class Recovery:
     def _write(self, recoverable: Recoverable) -> None:
         try:
             recoverable.write(self._live)
-            recoverable.is_written = True
         except Conflict:
             recoverable.has_conflict = True
+            return
+        if recoverable.misstored:
+            recoverable.fail(
+                f"it was written, but the server has not stored {' and '.join(recoverable.misstored)} as sent"
+            )
+        else:
+            recoverable.is_written = True
 
     def _each(
         self, activity: str, objects: t.Sequence[R], work: t.Callable[[R], None], stops_if_forbidden: bool = True

@@ -153,7 +153,8 @@ class VersionedSecret(Recoverable):
         if not self.is_due(overwrite):
             return
         last_at_risk = self._last_number - history.kept_count(self._interim_settings, mount_settings)
-        if mount_settings is not None:
+        is_certain = history.is_kept_count_certain(self._interim_settings, mount_settings)
+        if is_certain:
             self._last_removed = last_at_risk
         if self._undeletes:
             self.notes.append(f"by undeleting version {self._current}")
@@ -163,7 +164,7 @@ class VersionedSecret(Recoverable):
 
         numbers = {*history.surviving_numbers(self._metadata), *self._new_numbers.values()}
         if dropped := sorted(number for number in numbers if number <= last_at_risk):
-            verb = "may remove" if mount_settings is None else "removes"
+            verb = "removes" if is_certain else "may remove"
             self.notes.append(f"max_versions {verb} {history.describe(dropped)}")
         if self._placeholders() and live.may_update(self._path("destroy")) is False:
             self._leave_placeholders()
@@ -288,6 +289,8 @@ class VersionedSecret(Recoverable):
         body = f'{{"options":{{"cas":{number - 1}}},"data":{value}}}'
         checked_write(live, self._path("data"), body, lambda: self._read(live, number) == value)
         self.is_begun = True
+        if value != PLACEHOLDER:  # A later version may remove this one, so it is read now.
+            self._check_value(f"version {number}", self._read(live, number), value)
 
     def _write_first_settings(self, live: LiveCluster, settings: Fields) -> None:
         try:
@@ -310,8 +313,11 @@ class VersionedSecret(Recoverable):
             self._write_settings(live, settings, metadata)
 
     def _write_settings(self, live: LiveCluster, settings: Fields, metadata: Fields) -> None:
-        def is_stored() -> bool:
-            return values.settings(self._read_metadata(live)) == values.settings({**metadata, **settings})
+        wanted = values.settings({**metadata, **settings})
+
+        def differences() -> Fields:
+            return values.changes(values.settings(self._read_metadata(live)), wanted)
 
         body = {**settings, "metadata_cas": metadata.get("current_metadata_version", 0)}
-        checked_write(live, self._path("metadata"), body, is_stored)
+        checked_write(live, self._path("metadata"), body, lambda: not differences())
+        self._note_misstored("the settings", [name for name in differences() if name in settings])

@@ -71,7 +71,8 @@ class RecoveryTask:
             lines += _item_report(item, snapshot, recovery.objects[item], overwrite)
         lines += report.summary(objects, overwrite)
         lines += [f"WARNING: {warning}" for warning in next(iter(chosen.values())).history_warnings]
-        changed = any(not entry.has_conflict for entry in recovery.due) or any(entry.is_begun for entry in objects)
+        is_partly_written = any(entry.is_begun or entry.misstored for entry in objects)
+        changed = is_partly_written or any(not entry.has_conflict for entry in recovery.due)
         result = {"changed": changed, "lines": lines, "counts": report.counts(objects)}
         if failed_names := [entry.name for entry in objects if entry.state == FAILED]:
             message = (

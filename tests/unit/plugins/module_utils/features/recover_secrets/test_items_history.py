@@ -28,7 +28,7 @@ def test_new_numbers(saved, current, is_copy, numbers):
 
 @pytest.mark.parametrize(
     ("limit", "mount_settings", "count"),
-    [(0, {}, 10), (2, {}, 2), (2, {"max_versions": 5}, 5), (7, {"max_versions": 5}, 7), (0, None, 1), (3, None, 3)],
+    [(0, {}, 10), (2, {}, 2), (2, {"max_versions": 5}, 2), (7, {"max_versions": 5}, 7), (0, None, 1), (3, None, 3)],
 )
 def test_kept_count(limit, mount_settings, count):
     assert history.kept_count({"max_versions": limit}, mount_settings) == count

@@ -48,6 +48,7 @@ class Cluster:
         self.mounts = MOUNTS
         self.stored, self.meanwhile, self.errors = {}, {}, {}
         self.writes, self.time_limits = [], []
+        self.written = {}  # What reads return until the next run begins.
         self.capabilities = ["root"]
         self.display = mock.Mock()
         self.leader = mock.Mock(get=lambda path: mock.Mock(data=self.mounts), put=self._check_capabilities)
@@ -63,12 +64,18 @@ class Cluster:
         return {item: Snapshot("a.snap", SAVED_AT - age, self.older, items=ITEMS) for age, item in enumerate(items)}
 
     def read(self, path, query=""):
-        return self.stored.get(path + query)
+        if path.startswith("sys/mounts/"):
+            return self.mounts.get(f"{path.removeprefix('sys/mounts/')}/")
+        return self.written.get(path + query, self.stored.get(path + query))
 
     def write(self, path, body):
         if path in self.errors:
             raise self.errors.pop(path)
-        self.writes.append((path, json.loads(body) if isinstance(body, str) else body))
+        fields = json.loads(body) if isinstance(body, str) else body
+        self.writes.append((path, fields))
+        if path == DATA:
+            path += f"?version={fields['options']['cas'] + 1}"
+        self.written[path] = {name: value for name, value in fields.items() if name != "cas"}
 
     def absent(self, paths):
         return set()
@@ -81,6 +88,7 @@ class Cluster:
         variables = {f"holdfast_items_{name}": value for name, value in options.items()}
         variables.update(holdfast_items=items, holdfast_plan={"home": str(self.home)})
         self.writes.clear()
+        self.written.clear()
         self.task = secret_recovery.RecoveryTask(RunVariables(variables), check_mode, self._search, self.display)
         return self.task.recover(self)
 
