@@ -97,6 +97,22 @@ def test_the_printed_policies_suffice_and_grant_nothing_else(server, warnings):
         apply(server, entry("apps/data/a*", data={"a": 1}), check=True, show_policies=True)
 
 
+def test_the_printed_policies_work_for_names_with_capitals(server):
+    entries = [
+        entry("sys/auth/Apps", type="approle"),
+        entry("sys/auth/userpass", type="userpass"),
+        entry("sys/policies/acl/MyPolicy", policy=RULES),
+        entry("auth/Apps/role/MyApp", token_ttl=60, role_id="my-id"),
+        entry("auth/token/roles/Deploy", token_period=60),
+        entry("auth/userpass/users/Ann", {"password": PASSWORD}),
+        entry("identity/entity/name/Ann"),
+        entry("identity/group/name/Web", member_entities=["Ann"]),
+    ]
+    reader, writer = tokens_for(server, entries)
+    settles(server, *entries, token=writer)
+    assert not apply(server, *entries, check=True, token=reader)["changed"]
+
+
 def test_a_dry_run_shows_what_a_deletion_removes_and_needs_no_consent(server):
     server.call("sys/mounts/old", type="kv", description="of a former team")
     server.call("old/secret", password=PASSWORD)

@@ -182,6 +182,28 @@ def test_a_kv_secret_keeps_the_values_that_it_was_created_with(server, key):
     assert server.read(f"one/{key}") == server.read(f"two/data/{key}")["data"] == {"password": PASSWORD, "port": 2}
 
 
+@pytest.mark.parametrize("key", ["data", "create_only"])
+def test_a_secret_with_the_key_path_is_stored_or_the_run_fails(server, key):
+    try:
+        apply(server, {"path": f"one/path-in-{key}", key: {"path": "/srv/backups"}})
+    except ModuleFailed:
+        assert server.read(f"one/path-in-{key}") != {"path": "/srv/backups"}
+    else:
+        assert server.read(f"one/path-in-{key}") == {"path": "/srv/backups"}
+
+
+@pytest.mark.parametrize("path", ["one/altered", "two/data/altered"])
+def test_a_secret_that_is_stored_differently_fails_the_run(server, monkeypatch, path):
+    def fields(password):
+        return {"data": {"password": password}} if "/data/" in path else {"password": password}
+
+    monkeypatch.setattr(writing.Write, "send", lambda _write: server.call(path, **fields(OTHER)))
+    with pytest.raises(ModuleFailed, match=f"{path} now has another value for password") as failure:
+        apply(server, initial(path, fields(PASSWORD)))
+    assert failure.value.result["written"] == [path]
+    assert OTHER not in json.dumps(failure.value.result)
+
+
 def test_a_mount_gets_its_changed_values(server):
     for description in ("first", "second"):
         settles(server, entry("sys/mounts/described", {"description": description}, type="kv"))
@@ -203,8 +225,8 @@ def test_a_value_is_sent_again_after_a_write_with_an_unknown_outcome(server, mon
         patch.setattr(writing.Write, "send", send_and_lose_the_response)
         with pytest.raises(ModuleFailed, match="no response"):
             apply(server, user("gus", OTHER), user("hal", OTHER))
-    with pytest.raises(ModuleFailed, match="token_ttl"):
-        apply(server, user("hal", OTHER, token_ttl="soon"))
+    with pytest.raises(ModuleFailed, match="answered 400"):
+        apply(server, user("hal", OTHER, token_ttl=60, token_max_ttl=30))
     assert settles(server, user("gus", PASSWORD), user("hal", PASSWORD))["written"] == ["auth/userpass/users/gus"]
     assert logs_in(server, "gus", PASSWORD)
     assert logs_in(server, "hal", OWN)
@@ -351,8 +373,11 @@ if LIVE:
     @pytest.mark.live
     def test_the_credential_for_a_service_is_set_and_survives_its_rotation(tmp_path, warnings):
         with SingleServer(LIVE, tmp_path, settings={"raw_storage_endpoint": True}) as server:
+            catalog = server.read("sys/plugins/catalog")
             for mount, below, secret, fields, change in SERVICES:
                 table, kind = mount.split("/")
+                if kind not in catalog["auth" if table == "auth" else "secret"]:  # OpenBao 2.7 has fewer built in.
+                    continue
                 path = f"{mount.removeprefix('mounts/')}/{below}"
                 instructions = {"verify_connection": False} if kind == "database" else {}
                 values = {secret: PASSWORD, **instructions}
@@ -363,7 +388,8 @@ if LIVE:
                 settles(server, entry(path, values, **fields | change))
                 assert OWN in stored_text(server, folder), path
 
-            server.call("sys/auth/older", type="ldap")  # Its settings can be read before they are written.
-            result = settles(server, initial("auth/older/config", {"bindpass": PASSWORD}, **LDAP))
-            assert "bindpass: (hidden, written)" in result["diff"][0]["after"]
+            if "ldap" in catalog["auth"]:
+                server.call("sys/auth/older", type="ldap")  # Its settings can be read before they are written.
+                result = settles(server, initial("auth/older/config", {"bindpass": PASSWORD}, **LDAP))
+                assert "bindpass: (hidden, written)" in result["diff"][0]["after"]
         assert [text for text in warnings if "record" in text] == []

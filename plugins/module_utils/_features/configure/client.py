@@ -102,7 +102,10 @@ class ConfigClient(Client):
                 return f"no policy of this token allows to {' or '.join(missing)} {path}"
             if "sudo" not in held and path.startswith(NEEDS_SUDO):
                 return f"no policy of this token has sudo on {path}"
-            return f"this token may {wanted[-1]} {path}, but not with these fields, or not without sudo"
+            reason = f"this token may {wanted[-1]} {path}, but not with these fields, or not without sudo"
+            if path != path.lower():
+                reason += ". On OpenBao, the usual cause is that its policy lacks a rule with the name in lower case"
+            return reason
         return f"the token must be valid, and be allowed to {' or '.join(wanted)} {path}"
 
 

@@ -53,9 +53,13 @@ def _is_default(name: str, value: t.Any, default: t.Any) -> bool:
     return value is None or values.same(name, default, value)
 
 
-def of_mount(mount: Fields) -> dict[str, t.Any]:
+def of_mount(mount: Fields, is_case_sensitive_by_default: bool) -> dict[str, t.Any]:
     """Return a mount's fields that differ from their defaults. One that every cluster has gives only what is tuned."""
-    config = {name: value for name, value in (mount.get("config") or {}).items() if not _is_default(name, value, None)}
+    known_defaults = {mounts.CASE_SENSITIVE: is_case_sensitive_by_default}
+    config = {}
+    for name, value in (mount.get("config") or {}).items():
+        if not _is_default(name, value, known_defaults.get(name)):
+            config[name] = value
     if config.get("listing_visibility") == "hidden":
         del config["listing_visibility"]
     if lockout := config.get("user_lockout_config"):

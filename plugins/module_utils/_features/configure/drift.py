@@ -51,7 +51,7 @@ class Drift(t.NamedTuple):
         return f"{self.path} has no entry: {fields}"
 
 
-def of_mounts(entries: t.Sequence[Entry], table: mounts.Table) -> list[Drift]:
+def of_mounts(client: Client, entries: t.Sequence[Entry], table: mounts.Table) -> list[Drift]:
     """Compare all mounts with the entries for mounts. Those that every cluster has count only if they are tuned."""
     declared = {mounts.prefix_of(entry): entry for entry in entries}
     items = []
@@ -60,7 +60,7 @@ def of_mounts(entries: t.Sequence[Entry], table: mounts.Table) -> list[Drift]:
         is_ours = prefix in (record.MOUNT, f"{snapshot_record.MOUNT}/") and kv.version(mount) == 1
         if (is_ours and not entry) or (entry and not entry.present):
             continue
-        fields = mounts.flat(defaults.of_mount(mount))
+        fields = mounts.flat(defaults.of_mount(mount, mounts.is_case_sensitive_by_default(client, mount)))
         if entry:
             known = {"type", "options.version", *mounts.flat(mounts.declared(entry))}
             fields = {name: value for name, value in fields.items() if name not in known}

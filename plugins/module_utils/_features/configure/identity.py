@@ -17,7 +17,7 @@ import typing as t
 from ..._base import kv
 from ..._base.errors import NotFound, RaftError
 from ..._http.client import Client
-from . import values
+from . import mounts, values
 from .change import Change
 from .entries import Entry, Fields, suggestion
 from .mounts import Table
@@ -53,7 +53,7 @@ def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
                 raise RaftError(
                     f"{entry.path} has an alias in {mount}, which is no auth method; add an entry sys/auth/{mount}"
                 )
-            first = owners.setdefault((kind_of(entry), mount, name.lower()), entry.path)
+            first = owners.setdefault((kind_of(entry), mount, _spelling(client, table, mount, name)), entry.path)
             if first != entry.path:
                 raise RaftError(f"{first} and {entry.path} have the same alias in {mount}; remove one")
         for field in MEMBERS:
@@ -94,12 +94,16 @@ def _problem(entry: Entry) -> str:
     return ""
 
 
-def compare(client: Client, entry: Entry, actual: Fields) -> Change:
-    """Compare an existing entity or group with its entry. Names are not case-sensitive."""
+def compare(client: Client, entry: Entry, actual: Fields, table: Table) -> Change:
+    """Compare an existing entity or group with its entry. The names of members are not case-sensitive."""
+
+    def spellings(aliases: t.Mapping[str, str]) -> dict[str, str]:
+        return {mount: _spelling(client, table, mount, name) for mount, name in aliases.items()}
+
     stored = dict(actual)
     stored[ALIASES] = {mount_of(alias): alias["name"] for alias in stored_aliases(actual)}
     fields = values.differing(api_fields(entry).data, actual)
-    if ALIASES in entry.data and _lowered(_aliases(entry)) != _lowered(stored[ALIASES]):
+    if ALIASES in entry.data and spellings(_aliases(entry)) != spellings(stored[ALIASES]):
         fields.append(ALIASES)
     for field, kind in MEMBERS.items():
         if field in entry.data:
@@ -141,8 +145,9 @@ def _write_aliases(client: Client, entry: Entry, table: Table) -> None:
     owner = client.get(kv.quoted(entry.path)).data
     missing = _aliases(entry)
     for alias in stored_aliases(owner):
-        if missing.get(mount_of(alias), "").lower() == alias["name"].lower():
-            del missing[mount_of(alias)]
+        mount = mount_of(alias)
+        if _spelling(client, table, mount, missing.get(mount, "")) == _spelling(client, table, mount, alias["name"]):
+            del missing[mount]
         else:
             client.delete(f"identity/{kind}-alias/id/{alias['id']}")
     for mount, name in missing.items():
@@ -183,5 +188,6 @@ def mount_of(alias: Fields) -> str:
     return str(alias.get("mount_path") or alias["mount_accessor"]).removeprefix("auth/").strip("/")
 
 
-def _lowered(aliases: t.Mapping[str, str]) -> dict[str, str]:
-    return {mount: name.lower() for mount, name in aliases.items()}
+def _spelling(client: Client, table: Table, mount: str, name: str) -> str:
+    """Return the spelling that all names of one alias share in an auth method."""
+    return name if mounts.is_case_sensitive(client, table.get(f"auth/{mount}/", {})) else name.lower()

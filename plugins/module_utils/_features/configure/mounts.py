@@ -16,6 +16,7 @@ import typing as t
 from ..._base import kv
 from ..._base.errors import Forbidden, RaftError, Refused
 from ..._base.mount_types import type_of
+from ..._base.products import HOLDFAST, kind_of
 from ..._http.client import Client
 from . import values
 from .change import Change
@@ -34,6 +35,8 @@ LOCKOUT = {
     "user_lockout_counter_reset_duration": "lockout_counter_reset_duration",
     "user_lockout_disable": "lockout_disable",
 }
+CASE_SENSITIVE = "case_sensitive_alias"  # In the `config` of an auth method.
+CASE_SENSITIVE_IN_HOLDFAST = ("jwt", "oidc", "kubernetes", "cert")  # The types for which it is true by default.
 NESTED = ("config", "options", "config.user_lockout_config")
 # Servers store any option of a mount, and enforce none of these. Each pattern is followed by the place for such a
 # setting.
@@ -42,7 +45,7 @@ MISPLACED_OPTIONS = (
         r"listing[-_]visibility|audit[-_]non[-_]hmac.*|.*[-_]headers|token[-_]type|force[-_]no[-_]cache",
         "config",
     ),
-    (r".*lease.?ttl.*|allowed.managed.keys", "config"),
+    (r".*lease.?ttl.*|allowed.managed.keys|case.sensitive.alias", "config"),
     (r"seal.wrap|local|description", "data itself"),
     (r".*lockout.*", "config.user_lockout_config"),
     (
@@ -121,6 +124,22 @@ def route_of(table: Table, path: str, routes: t.Collection[str]) -> str:
         return route
     named_route = route.rpartition("/")[0] + "/{}"
     return named_route if named_route in routes else ""
+
+
+def is_case_sensitive_by_default(client: Client, mount: Fields) -> bool:
+    """Return whether a new auth method of this type tells apart aliases that differ only in case."""
+    if mount.get("type") not in CASE_SENSITIVE_IN_HOLDFAST:
+        return False
+    root_client = Client(client.url, dataclasses.replace(client.settings, namespace=None))
+    return kind_of(root_client.get("sys/seal-status").body) == HOLDFAST
+
+
+def is_case_sensitive(client: Client, mount: Fields) -> bool:
+    """Return whether an auth method tells apart aliases that differ only in case, or will once it is enabled."""
+    setting = (mount.get("config") or {}).get(CASE_SENSITIVE)
+    if setting is None and "accessor" not in mount:
+        return is_case_sensitive_by_default(client, mount)
+    return bool(setting) and values.same(CASE_SENSITIVE, setting, True)
 
 
 def place_of_option(name: str) -> str:

@@ -137,7 +137,7 @@ def _compare(client: Client, waiter: Waiter, entry: Entry, table: mounts.Table) 
     if actual is not None and entry.path.startswith(HEADERS):  # Its fields are returned below its name.
         actual = next(iter(actual.values()))
     if actual is not None and identity.kind_of(entry):
-        return identity.compare(client, entry, actual)
+        return identity.compare(client, entry, actual, table)
     if is_secret(entry, table):
         differing = _secret_differences(entry, actual, table) if actual is not None else ()
         return Change(entry, actual, differing, secret=True)
@@ -258,6 +258,22 @@ def _secret_differences(entry: Entry, actual: Fields, table: mounts.Table) -> li
         if key not in stored or stored[key] != value:
             return ["data"]
     return []
+
+
+def misstored_keys(client: Client, waiter: Waiter, written: Entry, table: mounts.Table) -> list[str]:
+    """Return the keys that a KV secret has not stored as they were just sent, if the token may read it.
+
+    In version 1, OpenBao 2.7.4 replaces the value of the key `path` with the secret's name.
+    """
+    try:
+        stored = read(client, waiter, written.path) or {}
+    except Forbidden:
+        return []
+    sent = written.body
+    if kv.version(table[mounts.containing(table, written.path)]) == 2:
+        sent = sent["data"]
+        stored = stored.get("data") or {}
+    return [key for key, value in sent.items() if key not in stored or stored[key] != value]
 
 
 def listed_fields(client: Client, path: str) -> list[str]:

@@ -71,7 +71,8 @@ def of(wanted: Configuration, table: mounts.Table) -> list[Need]:
         needs.to_change(f"{directory}/*", "delete")
         if not kv.version(table.get(mounts.containing(table, directory), {})):
             needs.to_compare(f"{directory}/*", "read")
-    return needs.items
+    # OpenBao puts some names in lower case before it checks a request, but not in sys/capabilities-self.
+    return [*needs.items, *(need._replace(path=objects.canonical_path(need.path, table)) for need in needs.items)]
 
 
 def _add_mount(needs: _Needs, entry: Entry) -> None:

@@ -57,6 +57,7 @@ class Run:
         self._values = WriteOnlyValues(self._record, wanted, table)
         self._declared = {entry.path: entry for entry in wanted.entries}
         self._comparisons: list[Change] = []  # Those of the latest reads of all objects.
+        self._misstored: dict[str, str] = {}  # A message by the path of each KV secret that was stored differently.
 
     def plan(self) -> list[Change]:
         """Return the changes that are due, in their order. Raise RaftError if one of them cannot be made."""
@@ -128,7 +129,8 @@ class Run:
         self._table = table
         if self.done:
             self._compare_objects(mounts.after(table, self.entries))
-        return drift.of_mounts(self._mounts, table) + drift.of_objects(self.client, self._comparisons, table)
+        of_mounts = drift.of_mounts(self.client, self._mounts, table)
+        return of_mounts + drift.of_objects(self.client, self._comparisons, table)
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""
@@ -399,6 +401,11 @@ class Run:
             write.send()
         self.done.append(change)
         if objects.is_secret(entry, self._table):
+            if keys := objects.misstored_keys(self.client, self.waiter, entry, self._table):
+                self._misstored[entry.path] = (
+                    f"{entry.path} now has another value for {', '.join(keys)} than was sent; delete the secret, and "
+                    "rename that key or use another mount"
+                )
             return
         after = write.finish()
         self.done[-1] = dataclasses.replace(change, reset=after.reset)
@@ -434,9 +441,9 @@ class Run:
         """
         changes = [mounts.compare(entry, self._table) for entry in self._mounts]
         changes += self._compare_objects(self._table)
-        errors = []
+        errors = list(self._misstored.values())
         for change in changes:
-            if change.entry.present and change.is_due:
+            if change.entry.present and change.is_due and change.entry.path not in self._misstored:
                 errors += mismatches(change)
         if errors:
             details = " ".join(error if error.endswith("?") else f"{error}." for error in errors)

@@ -77,7 +77,7 @@ class Reading:
             self._targets.add(prefix, mount)
             if mount.get("running_sha256"):  # Built-in plugins have none.
                 self._targets.plugin_mounts.append(prefix)
-            if entry := _mount(prefix, mount, export.left_out):
+            if entry := _mount(self._reader, prefix, mount, export.left_out):
                 export.entries.append(entry)
         self._policies()
         for prefix, mount in table.items():
@@ -277,10 +277,10 @@ def _may_be_secret(name: str, value: t.Any, route: str) -> bool:
     return has_password or secret_fields.is_secret(name, value, route)
 
 
-def _mount(prefix: str, mount: Fields, left_out: dict[str, str]) -> Entry | None:
+def _mount(reader: Reader, prefix: str, mount: Fields, left_out: dict[str, str]) -> Entry | None:
     """Return the entry for a mount. One that every cluster has gets an entry only for its tuned settings."""
     path = mounts.path_of(prefix)
-    data = defaults.of_mount(mount)
+    data = defaults.of_mount(mount, mounts.is_case_sensitive_by_default(reader.leader, mount))
     if mount["type"] in defaults.ALWAYS_MOUNTED:
         return Entry(f"{path}/tune", data["config"]) if "config" in data else None
     options = dict(data.get("options") or {})
