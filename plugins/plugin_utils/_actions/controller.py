@@ -22,6 +22,7 @@ from ...module_utils._base import symptoms
 from ...module_utils._base.connections import PortState
 from ...module_utils._base.errors import RaftError
 from ...module_utils._cluster import client_variables
+from ...module_utils._cluster.seal.key_sources import COMMAND_DIRECTORY
 from .._ansible import internals
 from .._ansible.forked import fork_modules
 from .._ansible.task_warnings import with_warnings
@@ -200,15 +201,16 @@ def run_for_step(action: ActionBase, values: Values, target: Target, tolerate: b
 
 @contextlib.contextmanager
 def _surroundings_of_a_module(action: ActionBase) -> t.Iterator[None]:
-    """Give this process the task's `environment` and a module's working directory for a while."""
+    """Give this process the task's `environment` for a while, and its commands a module's working directory.
+
+    The process keeps its own directory, to which its account may be unable to return.
+    """
     environment = dict(os.environ)
-    directory = os.getcwd()
     try:
         os.environ.update({name: str(value) for name, value in internals.task_environment(action).items()})
-        os.chdir(action._loader.get_basedir())
+        os.environ[COMMAND_DIRECTORY] = action._loader.get_basedir()
         yield
     finally:
-        os.chdir(directory)
         os.environ.clear()
         os.environ.update(environment)
 

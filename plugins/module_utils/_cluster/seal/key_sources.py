@@ -16,6 +16,8 @@ from ..._base.errors import KeyStoreError, os_error_as
 from .key_parser import seal_key_in
 
 COMMAND_TIMEOUT = 60  # seconds
+# The variable that names the working directory of commands, where that is not the one of this process.
+COMMAND_DIRECTORY = "_HOLDFAST_COMMAND_DIRECTORY"
 
 
 def from_file(path: str) -> bytes:
@@ -46,7 +48,14 @@ def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
     Raises KeyStoreError if the command fails.
     """
     try:
-        process = subprocess.run([*argv, verb], input=data, capture_output=True, timeout=COMMAND_TIMEOUT, check=False)
+        process = subprocess.run(
+            [*argv, verb],
+            input=data,
+            cwd=os.environ.get(COMMAND_DIRECTORY),
+            capture_output=True,
+            timeout=COMMAND_TIMEOUT,
+            check=False,
+        )
     except OSError as exc:
         raise KeyStoreError(f"{argv[0]} {verb} failed: {exc.strerror}") from exc
     except subprocess.TimeoutExpired:

@@ -37,6 +37,19 @@ def test_the_tasks_environment_applies_only_during_the_call(lab, tmp_path):
     assert ("OWN_TOKEN" in os.environ, os.getcwd()) == (False, directory)
 
 
+def test_only_a_command_runs_in_the_playbooks_directory(lab, tmp_path):
+    def read_cluster(caller):
+        return os.getcwd(), reading.read_cluster(caller)
+
+    cluster = lab.cluster("n1")
+    params = lab.params(cluster)
+    (tmp_path / "own-token").write_text(cluster.token)
+    options = {"url": params["url"], "ca_cert": params["ca_cert"], "token_command": ["sh", "-c", "cat own-token"]}
+    directory, info = run_for_step(action_with(tmp_path), {}, read_cluster, **options)
+    assert [member["node_id"] for member in info["members"]] == ["n1"]
+    assert directory == os.getcwd()
+
+
 def test_a_proxy_in_the_tasks_environment_is_used_only_on_request(lab, tmp_path):
     params = lab.params(lab.cluster("n1"))
     action = action_with(tmp_path, https_proxy="http://127.0.0.1:1", no_proxy="", NO_PROXY="")
