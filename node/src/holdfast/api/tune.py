@@ -13,7 +13,7 @@ from holdfast.auth.registry import AUTH
 from holdfast.auth.token.entry import BATCH_TYPES
 from holdfast.core.core import HoldfastCore
 from holdfast.core.lifecycle.unsealed import UnsealedState
-from holdfast.core.mounts.entry import AUTH_PATH, PROTECTED, MountEntry
+from holdfast.core.mounts.entry import AUTH_PATH, CASE_SENSITIVE_ALIAS, PROTECTED, MountEntry
 from holdfast.core.mounts.table import Mount
 from holdfast.core.request import Request
 from holdfast.core.router import Route
@@ -145,6 +145,8 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None 
         config["force_no_cache"] = fields.boolean(data, "force_no_cache")
     if "token_type" in data and entry.table == "auth":
         config["token_type"] = _token_type(entry, fields.string(data, "token_type"))
+    if data.get(CASE_SENSITIVE_ALIAS) is not None:
+        _set_case_sensitivity(entry, config, is_wanted=fields.boolean(data, CASE_SENSITIVE_ALIAS))
     if own := fields.mapping(data, lockout.LOCKOUT_CONFIG_FIELD):
         if entry.table != "auth" or entry.type == "token":
             raise ApiError(400, f'tuning of user lockout configuration for auth type "{entry.type}" not allowed')
@@ -153,6 +155,18 @@ def config_of(entry: MountEntry, data: dict[str, Any], limits: TtlLimits | None 
         if not config.get(name):
             config.pop(name, None)
     return config
+
+
+def _set_case_sensitivity(entry: MountEntry, config: dict[str, Any], *, is_wanted: bool) -> None:
+    """Change `config`. This never stores "true", which a server of version 0.10.0 would show but not enforce."""
+    if entry.table != "auth":
+        raise ApiError(400, f"'{CASE_SENSITIVE_ALIAS}' can only be modified on auth mounts")
+    if not is_wanted:
+        config[CASE_SENSITIVE_ALIAS] = False
+    elif entry.is_case_sensitive_by_default:
+        config.pop(CASE_SENSITIVE_ALIAS, None)
+    elif not entry.is_case_sensitive:
+        raise ApiError(400, f'{CASE_SENSITIVE_ALIAS} cannot be true for auth type "{entry.type}"; leave it out')
 
 
 def _token_type(entry: MountEntry, name: str) -> str:
@@ -172,6 +186,7 @@ _TUNE = (
     Parameter("force_no_cache", "bool", "Stored and shown, but has no effect."),
     Parameter("options", "map", "Options of the engine; version 2 upgrades a kv mount."),
     Parameter("token_type", help="For auth methods: service, batch, default-service or default-batch."),
+    Parameter(CASE_SENSITIVE_ALIAS, "bool", "For auth methods: whether a login must spell its name as its alias does."),
     Parameter(
         lockout.LOCKOUT_CONFIG_FIELD,
         "map",

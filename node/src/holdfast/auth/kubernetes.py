@@ -113,6 +113,7 @@ class Kubernetes(RoleMethod):
     """The Kubernetes auth method."""
 
     kind = "kubernetes"
+    case_sensitive_alias = True
     config_schema, role_schema = CONFIG, ROLE
     _known: tuple[str, Service] | None = None  # The client, with the CAs that it trusts.
 

@@ -60,6 +60,11 @@ _SETTINGS = (
 _TOKEN_TYPE = click.option(
     "--token-type", metavar="TYPE", help="The type of its tokens: service, batch, default-service or default-batch."
 )
+_CASE_SENSITIVE_ALIAS = click.option(
+    "--case-sensitive-alias/--case-insensitive-alias",
+    default=None,
+    help="Whether a login must spell its name as its alias does.",
+)
 
 
 @click.group(cls=Group, short_help="Manage secrets engines.")
@@ -165,6 +170,7 @@ def auth() -> None:
 @click.option("--path", help="The mount path below auth/. The default is the type.")
 @_settings
 @_TOKEN_TYPE
+@_CASE_SENSITIVE_ALIAS
 @click.option("--local", is_flag=True, help="Do not replicate it to other clusters.")
 @client_command
 def enable_method(client: Client, method: str, path: str | None, local: bool, **settings: Any) -> None:
@@ -178,6 +184,7 @@ def enable_method(client: Client, method: str, path: str | None, local: bool, **
 @click.argument("path")
 @_settings
 @_TOKEN_TYPE
+@_CASE_SENSITIVE_ALIAS
 @click.option(
     "--user-lockout-threshold", "lockout_threshold", metavar="N", help="The number of failed logins that locks a user."
 )

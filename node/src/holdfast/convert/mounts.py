@@ -14,6 +14,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
+from holdfast.api.tune import CONFIG_NAMES
 from holdfast.auth.token.entry import TOKEN_TYPES
 from holdfast.convert import (
     cert_logins,
@@ -32,7 +33,7 @@ from holdfast.convert.behaviour import rows
 from holdfast.convert.move import Move
 from holdfast.convert.products import PRODUCTS, VAULT, Product
 from holdfast.convert.report import listed
-from holdfast.core.mounts.entry import UNMOUNTED_PREFIX, MountEntry, built_in
+from holdfast.core.mounts.entry import CASE_SENSITIVE_ALIAS, UNMOUNTED_PREFIX, MountEntry, built_in
 from holdfast.core.mounts.moves import MOVING_PREFIX
 from holdfast.identity.records import RESERVED_POLICIES
 
@@ -267,6 +268,10 @@ def convert(move: Move) -> None:
             mount.more[kv.BACKEND_UUID] = str(uuid.uuid4())
         if mount.type == "token" and mount.config.get("token_type", "default") == "default":
             mount.config["token_type"] = "default-service"  # noqa: S105
+        if move.inward:
+            _drop_unknown_settings(move, mount)
+        elif move.outward and mount.is_case_sensitive:  # The other products ignore case by default.
+            mount.config[CASE_SENSITIVE_ALIAS] = True
         differences.check(move, mount.prefix, {rows.BATCH_TOKENS: "batch" in mount.config.get("token_type", "")})
         differences.check_roles(move, mount)
         KINDS[mount.table, mount.type].convert(move, mount)
@@ -286,6 +291,18 @@ def convert(move: Move) -> None:
         else:
             for stored in entries:
                 move.stores.put_record(f"{key}/{stored['uuid']}", stored)
+
+
+def _drop_unknown_settings(move: Move, mount: MountEntry) -> None:
+    """Remove the settings that holdfast would show but ignore, and ask for consent if one is set."""
+    unknown_names = sorted(mount.config.keys() - CONFIG_NAMES - {"plugin_name"})
+    set_names = [name for name in unknown_names if mount.config.pop(name)]
+    if set_names:
+        move.report.changed_settings += [(mount.prefix, name) for name in set_names]
+        move.report.left_behind[f"{mount.prefix}tune"] = (
+            f"The setting {listed(set_names)} of the mount {mount.prefix}, which holdfast does not have. It might be "
+            "a restriction."
+        )
 
 
 def drop_unmounted(move: Move) -> None:

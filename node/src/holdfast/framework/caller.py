@@ -23,9 +23,12 @@ class Caller:
     gone: Callable[[], bool] = bool
 
     def expanded(self, text: str, refused: str = "") -> str | None:
-        """Return `text` with its identity templates filled in, or None if one has no value or contains `refused`."""
+        """Return `text` with its identity templates filled in, or None if one has no usable value.
+
+        A value with any of the characters in `refused` is unusable.
+        """
         names = TEMPLATE.findall(text)
         found = self.values(names) if names and self.values else {}
-        if any(name not in found or (refused and refused in found[name]) for name in names):
+        if any(name not in found or set(refused) & set(found[name]) for name in names):
             return None
         return TEMPLATE.sub(lambda match: found[match[1]], text)

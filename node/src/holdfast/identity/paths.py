@@ -226,6 +226,8 @@ class IdentityPaths(BackendType):
             principal = await store.with_alias(kind, alias_id)
         else:
             principal = await store.known_as(kind, accessor, alias_name)
+            if principal is not None and store.other_spelling(principal, accessor, alias_name):
+                principal = None
         return None if principal is None else Response(await self._formatter.principal(principal))
 
 

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The stored form of entities and groups, and of the indexes that find them. This module does no I/O.
 
-Names are case-insensitive. In storage keys they are hashed, because a snapshot shows its keys and an alias can be a
-role ID.
+The indexes ignore the case of names. In storage keys they are hashed, because a snapshot shows its keys and an alias
+can be a role ID.
 """
 
 from __future__ import annotations
@@ -73,6 +73,10 @@ class Principal(msgspec.Struct, kw_only=True):
             if alias.mount_accessor == accessor:
                 return alias
         return None
+
+    def has_alias(self, accessor: str, name: str) -> bool:
+        """Return whether an alias in the auth method with this accessor has exactly this name."""
+        return any(alias.mount_accessor == accessor and alias.name == name for alias in self.aliases)
 
 
 class Entity(Principal, kw_only=True):

@@ -145,6 +145,13 @@ async def alias(
         raise ApiError(400, "'id' or 'mount_accessor' and 'name' must be provided")
     elif kind is Entity:  # Writing an entity's alias again updates it.
         previous_owner = await store.known_as(kind, accessor, name)
+        stored_name = store.other_spelling(previous_owner, accessor, name) if previous_owner else ""
+        if previous_owner and stored_name and owner_id != previous_owner.id:
+            raise ApiError(
+                400,
+                f'the alias "{stored_name}" differs only in case, and a mount can have only one of the two; '
+                "rename it by its ID, or delete it",
+            )
     old = _find_alias(previous_owner, alias_id, accessor, name) if previous_owner else None
     new = replace(old) if old else Alias(name=name, mount_accessor=accessor)
     new.name = name or new.name
@@ -199,8 +206,13 @@ async def _set_aliases(
 
     The memberships in external groups that came through a lost alias end, because no later login might remove them.
     """
-    old_logins = {(old.mount_accessor, old.name.lower()) for old in owner.aliases}
-    new_logins = {(new.mount_accessor, new.name.lower()) for new in aliases}
+
+    def login_of(alias: Alias) -> tuple[str, str]:
+        is_exact = store.is_case_sensitive(alias.mount_accessor)
+        return alias.mount_accessor, alias.name if is_exact else alias.name.lower()
+
+    old_logins = set(map(login_of, owner.aliases))
+    new_logins = set(map(login_of, aliases))
     for accessor, _ in old_logins - new_logins:
         if isinstance(owner, Group):
             await store.remove_members(change, owner.id, Entity)

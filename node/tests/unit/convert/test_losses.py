@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT
+from holdfast.convert.products import HOLDFAST, OPENBAO, VAULT, Product
 from holdfast.core.lifecycle.autopilot_config import AUTOPILOT_KEY
 from tests.unit.convert.snapshots import Snapshot
 
@@ -134,3 +134,37 @@ async def test_vaults_own_policy_does_not_prevent_the_way_back(more: str, moves:
     old.put("sys/policy/control-group", {"Raw": text + more, "Version": 2})
     report, _ = await old.convert(VAULT)
     assert ["control-group" in refusal for refusal in report.refusals] == ([] if moves else [True])
+
+
+async def test_an_unknown_setting_of_a_mount_is_dropped_only_with_consent() -> None:
+    old = await Snapshot.of(VAULT)
+    old.mount("auth/people/", "userpass", config={"only_on_weekdays": True, "identity_token_key": ""})
+    report, archive = await old.convert(HOLDFAST)
+    assert (list(report.left_behind), archive) == (["auth/people/tune"], b"")
+    report, archive = await old.convert(HOLDFAST, ["auth/people/tune"])
+    assert report.changed_settings == [("auth/people/", "only_on_weekdays")]
+    assert stored_config(await Snapshot.read(HOLDFAST, archive), "people/") == {}
+
+
+@pytest.mark.parametrize(
+    ("source", "target", "setting", "expected"),
+    [
+        (OPENBAO, HOLDFAST, True, True),
+        (OPENBAO, HOLDFAST, False, False),
+        (HOLDFAST, OPENBAO, None, True),
+        (HOLDFAST, OPENBAO, False, False),
+    ],
+)
+async def test_the_case_sensitivity_of_aliases_is_kept(
+    source: Product, target: Product, setting: bool | None, expected: bool
+) -> None:
+    old = await Snapshot.of(source)
+    old.mount("auth/ci/", "jwt", config={} if setting is None else {"case_sensitive_alias": setting})
+    assert stored_config(await old.converted(target), "ci/") == {"case_sensitive_alias": expected}
+
+
+def stored_config(snapshot: Snapshot, path: str) -> Any:
+    """Return the settings of an auth method in a snapshot of holdfast or OpenBao."""
+    entries = [snapshot.get(key) for key in snapshot.values if key.startswith("core/auth/")]
+    (entry,) = [entry for entry in entries if entry["path"] == path]
+    return entry["config"]

@@ -202,6 +202,30 @@ async def test_a_template_needs_its_flag(ssh: Mounted, flag: str, role: dict, lo
         assert await ssh.status("POST", "sign/limited", token, **REQUEST | body) == status
 
 
+@pytest.mark.parametrize("allows_commas", [False, True])
+@pytest.mark.parametrize(
+    ("role", "body"),
+    [
+        ({"allowed_users": TEMPLATE, "allowed_users_template": True}, {"valid_principals": "*"}),
+        ({"allowed_users": "*", "default_user": TEMPLATE, "default_user_template": True}, {"valid_principals": ""}),
+        (
+            {
+                "allowed_domains": f"{TEMPLATE}.example.com",
+                "allowed_domains_template": True,
+                "allow_bare_domains": True,
+            },
+            {"cert_type": "host", "valid_principals": "*.example.com"},
+        ),
+    ],
+)
+async def test_a_template_gives_no_wildcard(ssh: Mounted, role: dict, body: dict, allows_commas: bool) -> None:
+    await ssh.write("roles/limited", **OPEN_ROLE | role, allow_commas_in_identity_templates=allows_commas)
+    for login, status in (("*", 400), ("ada", 200)):
+        token = await ssh.token_of_entity(login=login)
+        principals = {"valid_principals": body["valid_principals"].replace("*", login)}
+        assert await ssh.status("POST", "sign/limited", token, **REQUEST | body | principals) == status
+
+
 async def test_an_entity_needs_a_value_for_a_templated_extension(ssh: Mounted) -> None:
     await ssh.write("roles/limited", **OPEN_ROLE, default_extensions={"a": TEMPLATE}, default_extensions_template=True)
     for metadata, status in (({"team": "a"}, 400), ({"login": "ada"}, 200)):

@@ -560,7 +560,8 @@ async def test_the_list_of_names_follows_every_change(site: Site) -> None:
     await site.post("identity/group", name="group")
     assert await names() == list("Bcde")
     state = site.node.core.unsealed()
-    await IdentityStore(state.identities.view, state.tokens.salted).delete(Entity, ids["c"])  # As another leader would.
+    other_leader = IdentityStore(state.identities.view, state.tokens.salted, state.identities.is_case_sensitive)
+    await other_leader.delete(Entity, ids["c"])
     assert await names() == list("Bde")
 
 

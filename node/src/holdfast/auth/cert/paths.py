@@ -53,6 +53,7 @@ class Cert(AuthMethod):
     """The cert auth method."""
 
     kind = "cert"
+    case_sensitive_alias = True
     holders = roles.PREFIX
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:

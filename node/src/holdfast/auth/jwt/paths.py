@@ -48,6 +48,7 @@ class Jwt(RoleMethod):
     """The JWT auth method. A client presents a signed token, or a person signs in at the provider with a browser."""
 
     kind = "jwt"
+    case_sensitive_alias = True
     config_schema, role_schema = schemas.CONFIG, schemas.ROLE
 
     def __init__(self, view: View, limits: TtlLimits | None = None) -> None:

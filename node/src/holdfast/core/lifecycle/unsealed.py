@@ -149,7 +149,7 @@ class UnsealedState:
         built_in = {"auth/token/": self._token_paths, "identity/": self._identity_paths}
         self.mounts = MountTable(self.barrier, self._retire, limits or TtlLimits(), self._interrupted, built_in)
         self.tokens = TokenStore(self.barrier, self.mounts, BatchTokens(self.barrier))
-        self.identities = IdentityStore(self.barrier.view(identity.PREFIX), self.tokens.salted)
+        self.identities = IdentityStore(self.barrier.view(identity.PREFIX), self.tokens.salted, self._is_case_sensitive)
         self.access = Access(self.policies, self.identities, paths)
         self.moves = MountMoves(self.barrier, self.mounts, self.tokens.revocations.revoke_below, self._interrupted)
         self.upgrades = MountUpgrades(self.barrier, self.mounts, logger)
@@ -189,6 +189,10 @@ class UnsealedState:
             self.identities,
             mount.entry.accessor,
         )
+
+    def _is_case_sensitive(self, accessor: str) -> bool:
+        mount = self.mounts.by_accessor(accessor)
+        return mount is not None and mount.entry.is_case_sensitive
 
     def _identity_paths(self, _: Mount) -> IdentityPaths:
         def auth_mount(accessor: str) -> tuple[str, str, bool] | None:

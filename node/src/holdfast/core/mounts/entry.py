@@ -13,7 +13,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from holdfast.auth import lockout
+from holdfast.auth.registry import AUTH
 from holdfast.auth.token.entry import TOKEN_TYPES
+from holdfast.auth.types import AuthMethod
 from holdfast.barrier.barrier import Barrier
 from holdfast.eventloop.time_slice import TimeSlicer
 from holdfast.logical.response import ApiError
@@ -32,6 +34,7 @@ AUTH_PATH = "auth/"
 BUILT_IN = ("cubbyhole", "identity", "system", "token")  # Types of the mounts that every cluster starts with.
 PROTECTED = ("audit/", "auth/", "sys/", "cubbyhole/", "identity/")
 _PATH = re.compile(r"[^\s/][^/\x00-\x1f\x7f]*(?:/[^/\x00-\x1f\x7f]+)*/")
+CASE_SENSITIVE_ALIAS = "case_sensitive_alias"
 PLUGIN_VERSION = "v0+builtin.holdfast"
 _KNOWN_FIELDS = frozenset(
     (
@@ -97,6 +100,17 @@ class MountEntry:
     def shown_options(self) -> dict[str, str] | None:
         """Return the options that clients see. During an upgrade, these are already the new ones."""
         return self.next_options or self.options
+
+    @property
+    def is_case_sensitive_by_default(self) -> bool:
+        """Return whether this type of mount tells apart aliases that differ in case, unless it is tuned otherwise."""
+        method = AUTH.get(self.type) if self.table == "auth" else None
+        return method is not None and issubclass(method, AuthMethod) and method.case_sensitive_alias
+
+    @property
+    def is_case_sensitive(self) -> bool:
+        """Return whether a login's name must have the spelling of its alias."""
+        return bool(self.config.get(CASE_SENSITIVE_ALIAS, self.is_case_sensitive_by_default))
 
     def to_bytes(self) -> bytes:
         """Serialise the entry in OpenBao's storage format, which has durations in nanoseconds."""
@@ -164,6 +178,8 @@ class MountEntry:
     def info(self) -> dict[str, Any]:
         """Return this mount's settings as sys/mounts and sys/auth show them."""
         config = {"default_lease_ttl": 0, "force_no_cache": False, "max_lease_ttl": 0, **self.config}
+        if self.is_case_sensitive:
+            config[CASE_SENSITIVE_ALIAS] = True
         if lockout.LOCKOUT_CONFIG_FIELD in config:
             config[lockout.LOCKOUT_CONFIG_FIELD] = lockout.shown(config[lockout.LOCKOUT_CONFIG_FIELD] or {})
         return {

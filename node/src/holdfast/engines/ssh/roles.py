@@ -190,7 +190,7 @@ class Grant:
         names = fields.parts(self._role[field], field)
         if not self._role[f"{field}_template"]:
             return names
-        refused = "" if self._role["allow_commas_in_identity_templates"] else ","
+        refused = "*" if self._role["allow_commas_in_identity_templates"] else "*,"
         expanded_names = []
         for name in names:
             expanded = self._caller.expanded(name, refused) or ""
