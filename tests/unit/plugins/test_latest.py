@@ -130,17 +130,15 @@ def test_a_rebuild_lists_a_rehearsal_and_a_newer_snapshot_and_stops(world):
     assert re.search(f"{copy.newest} of .* a rehearsal, and {world.live.newest} of .* is newer", refusal)
 
 
-def test_a_rebuild_names_a_side_that_went_on_for_a_while_and_the_command(world):
+def test_a_rebuild_stops_although_the_rehearsal_has_the_newest_snapshot(world):
     copy = world.rehearse()
     copy.snapshots = world.live.snapshots
     world.snapshot(copy)
     assert world.latest_for_running_cluster()[0] == world.live.newest
-    file, warning = world.latest_for_rebuild()
-    assert file == copy.newest
-    assert f"{world.live.newest} of 2027-01-15 11:00:" in warning
-    assert f"{copy.newest} of 2027-01-15" in warning
-    assert "-e holdfast_confirm=prod -e holdfast_" in warning
-    assert warning.endswith(world.live.newest)
+    file, refusal = world.latest_for_rebuild()
+    assert file == ""
+    assert f"{world.live.newest} of 2027-01-15 11:00:" in refusal
+    assert f"{copy.newest} of 2027-01-15" in refusal
 
 
 def test_a_running_cluster_never_gets_a_descendants_snapshot(world):
