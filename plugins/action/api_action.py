@@ -20,7 +20,7 @@ from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ..module_utils._base.errors import RaftError
 from ..plugin_utils._actions import converter, forecast
-from ..plugin_utils._actions.api import add_advice, exposed_keys_warning, moves_to_controller
+from ..plugin_utils._actions.api import add_advice, exposed_keys_warning, moves_to_controller, withheld_token_names
 from ..plugin_utils._actions.controller import (
     Templated,
     Values,
@@ -37,6 +37,11 @@ from ..plugin_utils._plan.inventory.paths import export_persistent_paths
 from ..plugin_utils._plan.inventory.values import RunVariables
 from ..plugin_utils._plan.repeated import with_repeated
 
+WITHHELD_TOKEN = (
+    "The shell's token was not sent, because it is from the file env of a cluster with other addresses. If the task "
+    "needs it, give it in the option token"
+)
+
 
 class ActionModule(NormalAction):  # type: ignore[misc]
     """Completes the task's arguments from `holdfast_api` and runs its module."""
@@ -46,6 +51,18 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         if self._task.action.endswith("api_action"):  # That module is only this plugin's documentation.
             return {"failed": True, "msg": "api_action does nothing by itself: call a module such as raft_info"}
         values = self._apply_api(task_vars or {})
+        environment = {**os.environ, **internals.task_environment(self)}
+        names = withheld_token_names(self._task.args, environment) if self._is_local() else []
+        withheld = {name: os.environ.pop(name) for name in names if name in os.environ}
+        try:
+            result = self._run_module(tmp, values)
+        finally:
+            os.environ.update(withheld)  # The next item of a loop may be for that cluster.
+        if withheld and result.get("failed"):
+            result["msg"] = f"{result.get('msg')}. {WITHHELD_TOKEN}"
+        return result
+
+    def _run_module(self, tmp: str | None, values: Values) -> Values:
         is_local = self._is_local()
         if is_local and not can_serve_cipher(self):
             self._task.args = with_decrypted_files(self._loader, self._task.args)

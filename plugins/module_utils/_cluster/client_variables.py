@@ -13,6 +13,7 @@ import typing as t
 from ansible.module_utils.basic import env_fallback
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
+from .._base.address import have_common_url
 from .._base.duration import seconds
 from .._base.errors import RaftError
 
@@ -28,6 +29,8 @@ SUFFIXES = {
 }
 # A cluster's file `env` sets this to the SHA-256 of the token that it exports, a space, and the cluster's home.
 TOKEN_MARK = "HOLDFAST_TOKEN_MARK"
+# It sets this to the same hash, and the cluster's API addresses, separated by spaces.
+TOKEN_ADDRESSES = "HOLDFAST_TOKEN_ADDRESSES"
 
 
 def names(suffix: str) -> list[str]:
@@ -45,9 +48,21 @@ def token_for(environment: t.Mapping[str, str], home: str) -> str:
     digest, _blank, marked_home = environment.get(TOKEN_MARK, "").partition(" ")
     is_own_mark = os.path.realpath(marked_home) == os.path.realpath(home)
     for token in filter(None, map(environment.get, names("TOKEN"))):
-        if is_own_mark or hashlib.sha256(os.fsencode(token)).hexdigest() != digest:
+        if is_own_mark or _digest(token) != digest:
             return token
     return ""
+
+
+def foreign_token_names(environment: t.Mapping[str, str], urls: t.Sequence[str]) -> list[str]:
+    """Return the variables with a token from the file `env` of a cluster that has none of these addresses."""
+    digest, *own_urls = environment.get(TOKEN_ADDRESSES, "").split(" ")
+    if not urls or have_common_url(urls, own_urls):
+        return []
+    return [name for name in names("TOKEN") if _digest(environment.get(name, "")) == digest]
+
+
+def _digest(token: str) -> str:
+    return hashlib.sha256(os.fsencode(token)).hexdigest()
 
 
 def means_skip(text: str) -> bool:

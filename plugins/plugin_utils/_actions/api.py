@@ -11,10 +11,11 @@ import typing as t
 from ansible.errors import AnsibleActionFail
 
 from ...module_utils._base import symptoms
+from ...module_utils._cluster import client_variables
 from .._plan.advice import with_advice
-from .._plan.inventory.values import RunVariables
+from .._plan.inventory.values import RunVariables, names
 from .._plan.plan import Plan
-from .controller import Values
+from .controller import TOKEN, Values
 
 
 def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
@@ -27,6 +28,15 @@ def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
             "delegate_to"
         )
     return True
+
+
+def withheld_token_names(arguments: Values, environment: t.Mapping[str, str]) -> list[str]:
+    """Return the variables whose token a task must not use, because another cluster's file `env` has set it."""
+    if any(arguments.get(name) for name in TOKEN):
+        return []
+    urls = names(arguments.get("url") or client_variables.value(environment, "ADDR"))
+    urls += names(arguments.get("leader_api_addr"))
+    return client_variables.foreign_token_names(environment, urls)
 
 
 def exposed_keys_warning(arguments: Values, uses_become: bool, is_local: bool) -> str:

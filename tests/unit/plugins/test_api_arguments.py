@@ -236,3 +236,31 @@ def test_a_playbook_skips_the_token_of_another_clusters_shell_file(tmp_path, scr
 def test_a_playbook_with_a_ca_file_verifies_whatever_the_shell_says(ca_cert, arguments, expected):
     api = run_inputs("unseal", holdfast_pki=False, holdfast_ca_cert=ca_cert).api()
     assert with_api_defaults("raft_unseal", arguments, api).get("validate_certs") is expected
+
+
+def test_a_shell_file_leaves_no_tls_setting_of_another_cluster(tmp_path):
+    (tmp_path / "env").write_text(shell_file.render(str(tmp_path), {**API, "ca_cert": "", "token_file": ""}, ""))
+    environment = sourced(tmp_path, "export BAO_CACERT=/other.pem VAULT_TLS_SERVER_NAME=other; . ./env")
+    assert not {"BAO_CACERT", "VAULT_TLS_SERVER_NAME"} & set(environment)
+
+
+@pytest.mark.parametrize(
+    ("script", "arguments", "token"),
+    [
+        (". production/env", {}, "s.production"),
+        (". production/env", {"url": ["https://b", "https://A:443/"]}, "s.production"),
+        (". production/env", {"url": "https://b", "leader_api_addr": "https://a"}, "s.production"),
+        (". production/env", {"url": "https://b"}, ""),
+        (". production/env; BAO_ADDR=https://b", {}, ""),
+        (". production/env; VAULT_TOKEN=s.own", {"url": "https://b"}, "s.own"),
+    ],
+)
+def test_a_task_gets_the_token_of_a_shell_file_only_for_that_cluster(tmp_path, monkeypatch, script, arguments, token):
+    environment = sourced(tmp_path, script)
+    monkeypatch.setattr(internals, "task_environment", lambda _action: {})
+    task = mock.Mock(action="raft_join", args=arguments)
+    action = ActionModule(task, mock.Mock(transport="local"), None, None, mock.Mock(template=lambda value: value), None)
+    action._run_module = lambda *_arguments: {"token": client_variables.value(os.environ, "TOKEN")}
+    with mock.patch.dict(os.environ, environment, clear=True):
+        assert ActionModule.run.__wrapped__(action, None, {}) == {"token": token}
+        assert os.environ["BAO_TOKEN"] == "s.production"
