@@ -41,6 +41,7 @@ from .examination import Examination, converts, merged
 from .plan import MigrationPlan
 from .trial import OpenCopy
 
+NEWER_DATA = "It may have newer data than the copy. Return to it with holdfast_back=true"
 SNAPSHOT_ATTEMPTS = 3
 POLL_INTERVAL_S = 0.5
 
@@ -83,7 +84,9 @@ class Migration:
         if stage in ("none", "begun") and not self._back:
             return self._examine()
         if stage in record.HAS_COPY and not self._back:
-            self._require_stopped(old, "It may have newer data than the copy. Return to it with holdfast_back=true")
+            self._require_stopped(old, NEWER_DATA)
+            if stage != "done":
+                self._require_no_later_entries()
         if new.check_mode:
             self.changed = not self.is_finished
             action = "go back" if self._back else "continue"
@@ -459,6 +462,13 @@ class Migration:
                 f"The cluster {inputs.name} must be stopped now, and its service has not stopped on "
                 f"{', '.join(running)}, although it does not respond. {advice}"
             )
+
+    def _require_no_later_entries(self) -> None:
+        """Raise RaftError if the old cluster's log has grown since the migration stopped it."""
+        old = self._old
+        last_index = max(int(old.registered(host).data["last_index"]) for host in old.wanted)
+        if last_index > self._record.index + self._record.late_entries:
+            raise RaftError(f"The cluster {old.name} has run since the migration stopped it. {NEWER_DATA}")
 
     def _open(self, inputs: RunInputs) -> None:
         """Unseal a cluster with the old cluster's keys, and wait for its leader."""

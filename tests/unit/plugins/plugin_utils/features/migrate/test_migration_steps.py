@@ -672,6 +672,22 @@ def test_a_move_does_not_continue_after_the_old_cluster_was_started(tmp_path):
     world.assert_back()
 
 
+@pytest.mark.parametrize("has_run", [False, True])
+def test_a_move_does_not_continue_after_the_old_cluster_has_run_and_stopped_again(tmp_path, has_run):
+    world = World(tmp_path)
+    world.run(STEPS[:3])
+    for host in world.old.hosts:
+        world.hosts[host]["_hf_data"]["last_index"] = world.hosts[host]["_hf_stopped"]["last_index"] + has_run
+    if has_run:
+        with pytest.raises(RaftError, match="It may have newer data than the copy"):
+            world.run()
+        world.run(holdfast_back=True)
+        world.assert_back()
+    else:
+        world.run()
+        assert world.stage == "done"
+
+
 def test_a_return_without_a_leader_is_not_reported_as_done(tmp_path):
     world = World(tmp_path)
     world.run()
