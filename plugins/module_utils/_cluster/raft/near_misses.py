@@ -10,6 +10,7 @@ import re
 import typing as t
 from urllib.parse import urlsplit
 
+from ..._base.address import is_ip
 from ..models import ClusterView, Server
 
 # Whitespace, punctuation of lists, an escaped line break, and the invisible characters of copied text.
@@ -34,11 +35,16 @@ def describe_near_misses(view: ClusterView, names: t.Sequence[str]) -> list[str]
 
 
 def _means(word: str, server: Server) -> bool:
-    """Return whether a word in lower case is a server's node ID, host or address."""
+    """Return whether a word in lower case is a server's node ID or address.
+
+    A host name alone means no member, because it may be the ID of one that a new server on that host has replaced.
+    """
     node_id = server.node_id.lower()
     if _is_same_host(word, node_id):
         return True
     host, port = _host_and_port(word)
+    if port is None and not is_ip(host):
+        return False
     for address in filter(None, (server.address, server.api_address)):
         server_host, server_port = _host_and_port(address)
         if _is_same_host(host, server_host) and port in (None, server_port):

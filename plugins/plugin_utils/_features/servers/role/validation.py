@@ -27,8 +27,7 @@ BACKENDS = {"postgresql": "postgresql"}
 SEALS = {"awskms": "aws"}
 # OpenBao has them built in until 2.6.
 PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")
-NOT_IN_HOST_NAME = re.compile(r"[ \\^`{|}]")
-INVALID_PORT = re.compile(r":(?!\d*$)[^:@\]]*$")
+VAULT_NODE_ID = re.compile(r"[\w./-]*|[\w.:-]+:[0-9]+")  # A host name, or an address with a port.
 
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
 STRING_KEYS = (
@@ -127,14 +126,13 @@ def release_error(release: Release, storage: str, non_voter: bool) -> str:
 
 
 def node_id_error(release: Release, node_id: str) -> str:
-    """Return an error if Vault would not start with this node ID, which it parses as the host and port of a URL."""
+    """Return an error if Vault might not start with this node ID, which it parses as the host and port of a URL."""
     if release.server != VAULT.name or version_numbers(release.version) < (1, 19):  # No earlier one was tried.
         return ""
-    authority = re.split("[/?#]", node_id)[0]
-    if not NOT_IN_HOST_NAME.search(authority) and not INVALID_PORT.search(authority):
+    if VAULT_NODE_ID.fullmatch(node_id):
         return ""
     return (
-        f"Vault {release.version} does not start with the node ID {node_id!r}, because that is no valid host name. "
+        f"Vault {release.version} may not start with the node ID {node_id!r}, because that is no valid host name. "
         "Give the host a holdfast_node_id of letters, digits, dots and hyphens. If it is a member already, replace it "
         "with a server that has such an ID"
     )

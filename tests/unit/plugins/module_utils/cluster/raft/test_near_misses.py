@@ -28,7 +28,7 @@ VIEW = ClusterView(
         ("\ufeffn2", "n2"),
         ("N2", "n2"),
         ("n2.example.com", "n2"),
-        ("bao2", "n2"),
+        ("bao2:8201", "n2"),
         ("10.0.0.1", "n1"),
         ("10.0.0.1:8201", "n1"),
         ("https://10.0.0.1:8200/", "n1"),
@@ -46,3 +46,8 @@ def test_a_name_that_means_a_member(name, meant):
 )
 def test_other_names_are_accepted(names):
     assert describe_near_misses(VIEW, names) == []
+
+
+@pytest.mark.parametrize("name", ["bao2", "bao2.example.com"])
+def test_a_former_member_may_have_had_the_name_of_a_members_host(name):
+    assert describe_near_misses(VIEW, [name]) == []

@@ -12,7 +12,7 @@ from unittest import mock
 import pytest
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, OPENBAO, VAULT
 from ansible_collections.holdfast.raft.plugins.module_utils._base.server_texts import FOREIGN_SNAPSHOT
 from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
@@ -165,6 +165,16 @@ def test_a_dry_run_refuses_a_seal_key_that_the_servers_lack(secrets, cluster, or
     for _overrides, job in restores(secrets, contents(secrets, key_file=key_file, origin=origin), [SHARE], cluster()):
         with expecting(error):
             assert job.predict_seal_key() == []
+
+
+@pytest.mark.parametrize(("key_file", "is_in_place"), [("previous.seal.key", True), ("foreign.key", False)])
+def test_a_key_that_is_in_place_is_not_asked_for_again(secrets, cluster, key_file, is_in_place):
+    upload = mock.Mock(side_effect=ApiError("rejected", 400, URL, [FOREIGN_SNAPSHOT]))
+    _overrides, job = next(restores(secrets, contents(secrets, key_file=key_file), [SHARE], cluster()))
+    with pytest.raises(Refused) as refusal:
+        job.send(types.SimpleNamespace(url=URL, upload=upload, settings=types.SimpleNamespace(timeout=1)))
+    assert (str(secrets / key_file) in str(refusal.value)) == is_in_place
+    assert ("copy it" in str(refusal.value)) != is_in_place
 
 
 @pytest.mark.parametrize("origin", [b"ours", b"theirs"])

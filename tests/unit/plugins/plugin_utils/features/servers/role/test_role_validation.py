@@ -178,17 +178,17 @@ def test_features_that_openbao_or_vault_lack_are_refused(
     assert found.startswith(says) if says else not found
 
 
-@pytest.mark.parametrize("node_id", ["a b", "a|b", "a\\b", "a:b", "2001:db8::a", "a @b"])
+@pytest.mark.parametrize("node_id", ["a b", "a|b", "a\\b", "a:b", "2001:db8::a", "a @b", "a%b", "a[b", "a\n"])
 def test_a_node_id_with_which_vault_does_not_start_is_refused(node_id):
     def error(server, version):
         return configuration.node_id_error(Release(server, version, "x86_64", "0"), node_id)
 
-    assert f"does not start with the node ID {node_id!r}" in error("Vault", "1.19.0")
+    assert f"may not start with the node ID {node_id!r}" in error("Vault", "1.19.0")
     assert not error("Vault", "1.14.0")
     assert not error("OpenBao", "2.6.2")
 
 
-@pytest.mark.parametrize("node_id", ["vault_1.example", "aéb", "a:8201", "2001:db8::11", "[::a]", "a/ b", "a:x@b"])
+@pytest.mark.parametrize("node_id", ["vault_1.example", "aéb", "a:8201", "2001:db8::11", "dc1/a", ""])
 def test_a_node_id_with_which_vault_starts_is_accepted(node_id):
     assert not configuration.node_id_error(Release("Vault", "2.0.1", "x86_64", "0"), node_id)
 
