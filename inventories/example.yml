@@ -15,7 +15,7 @@ all:
         holdfast_node_cluster_addr: "https://{{ ansible_host }}:8201"
         # OpenBao or Vault instead of the holdfast server. The version is an example: see docs/start/releases.md for
         # the newest patch release.
-        # holdfast_release: openbao 2.6.2
+        # holdfast_release: openbao 2.7.4
         # New servers may also search for the cluster (see docs/reference/auto-join.md):
         # holdfast_auto_join: provider=dns host=vault.example
         # The data may be in a database instead of on the servers (see docs/reference/storage.md):

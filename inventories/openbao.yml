@@ -11,7 +11,7 @@ openbao:
     ansible_user: admin
     ansible_python_interpreter: auto_silent
     holdfast_cluster_name: production
-    holdfast_release: openbao 2.6.2
+    holdfast_release: openbao 2.7.4
     holdfast_pki_subject_alt_names: ["DNS:bao.example.com"]  # the load balancer's name
     holdfast_audit:
       - {type: file, options: {file_path: /var/log/openbao-audit/requests.log}}

@@ -106,7 +106,7 @@ options:
     description:
       - The file on the controller to install. It is either an official release of OpenBao or Vault (C(.tar.gz), C(.zip)
         or C(.deb), with its original file name) or a holdfast node archive.
-      - A version such as V(openbao 2.6.2) or V(vault 2.0.1), or a URL, is downloaded into O(archive_cache) and
+      - A version such as V(openbao 2.7.4) or V(vault 2.0.1), or a URL, is downloaded into O(archive_cache) and
         verified. The variables C(holdfast_release_mirror), C(holdfast_release_key) and C(holdfast_release_checksum)
         apply.
       - V(auto) builds a holdfast archive on the controller for the host's Python. This needs pip and a package index.
@@ -378,7 +378,7 @@ EXAMPLES = r"""
 
 - name: Install an OpenBao server
   holdfast.raft.holdfast_node:
-    archive: /srv/openbao_2.6.2_linux_amd64.tar.gz
+    archive: /srv/openbao_2.7.4_linux_amd64.tar.gz
     node_id: vault1
     api_addr: https://vault1.example:8200
   become: true
@@ -433,7 +433,7 @@ server:
     installed.
   returned: success
   type: str
-  sample: OpenBao 2.6.2
+  sample: OpenBao 2.7.4
 configuration:
   description: The path of the configuration file on the host.
   returned: success
@@ -503,7 +503,7 @@ previous_version:
   description: The version that the node ran when the task began, or had last run. Empty if none was installed.
   returned: O(state) is V(present), V(planned) or V(restarted)
   type: str
-  sample: openbao-2.6.2
+  sample: openbao-2.7.4
   version_added: 0.5.0
 adoption:
   description: Internal. The host's stage in an adoption, with the obstacles and the settings that would change.

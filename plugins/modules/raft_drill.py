@@ -183,7 +183,7 @@ report:
     version:
       description: The version that restored it.
       type: str
-      sample: 2.6.2
+      sample: 2.7.4
     counts:
       description:
         - The numbers of KV secrets that were read, and of mounts, auth methods and policies.

@@ -68,7 +68,7 @@ They are documented with the roles
 COMMON = {
     "holdfast_cluster_name": "Name the cluster. Its keys are in `~/.holdfast/NAME` on the controller.",
     "holdfast_release": (
-        "Install OpenBao or Vault instead of holdfast. `openbao 2.6.2` is an example: take "
+        "Install OpenBao or Vault instead of holdfast. `openbao 2.7.4` is an example: take "
         "[the newest patch release](start/releases.md#choose-a-version)."
     ),
     "holdfast_config": "Declare [mounts, policies, auth methods, roles and users](use/configure.md).",

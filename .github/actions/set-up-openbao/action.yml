@@ -16,5 +16,5 @@ runs:
           tar -xzf "$3" bao
           echo "$1=$PWD/bao" >> "$GITHUB_ENV"
         }
-        download BAO_BIN 2.6.2 openbao_2.6.2_linux_amd64.tar.gz checksums.txt
-        download BAO_BIN_OLDER 2.5.1 bao_2.5.1_Linux_x86_64.tar.gz checksums-linux.txt
+        download BAO_BIN 2.7.4 openbao_2.7.4_linux_amd64.tar.gz checksums.txt
+        download BAO_BIN_OLDER 2.6.6 openbao_2.6.6_linux_amd64.tar.gz checksums.txt

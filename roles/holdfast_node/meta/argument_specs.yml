@@ -109,7 +109,7 @@ argument_specs:
         type: path
         description: The file on the controller to install. It is either an official release
           of OpenBao or Vault (C(.tar.gz), C(.zip) or C(.deb), with its original file name)
-          or a holdfast node archive. A version such as V(openbao 2.6.2) or V(vault 2.0.1),
+          or a holdfast node archive. A version such as V(openbao 2.7.4) or V(vault 2.0.1),
           or a URL, is downloaded into O(holdfast_node_archive_cache) and verified. The variables
           C(holdfast_release_mirror), C(holdfast_release_key) and C(holdfast_release_checksum)
           apply. V(auto) builds a holdfast archive on the controller for the host's Python.

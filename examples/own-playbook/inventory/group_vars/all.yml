@@ -6,4 +6,4 @@ holdfast_node_api_addr: "https://{{ ansible_host }}:8200"
 
 # Without this line, the hosts get the holdfast server.
 # The version is an example: see the collection's docs/start/releases.md for the newest patch release.
-# holdfast_release: openbao 2.6.2
+# holdfast_release: openbao 2.7.4

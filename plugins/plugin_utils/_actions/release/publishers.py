@@ -56,7 +56,7 @@ class Version(t.NamedTuple):
 
     @classmethod
     def parse(cls, text: str) -> Version | None:
-        """Return the version in a text such as `openbao 2.6.2`, or None for a path or URL.
+        """Return the version in a text such as `openbao 2.7.4`, or None for a path or URL.
 
         The suffix of a distribution's package is dropped. Raise RaftError for an incomplete version, and for another
         edition.
@@ -74,7 +74,7 @@ class Version(t.NamedTuple):
             )
         if re.fullmatch(r"[a-z]*[\s=@:-]*(v?\d[\d.]*(\+\w+)?|latest)|openbao|vault", text.strip().lower()):
             raise RaftError(
-                f"write the product and its whole version, such as `openbao 2.6.2` or `vault 2.0.1`, and not `{text}`"
+                f"write the product and its whole version, such as `openbao 2.7.4` or `vault 2.0.1`, and not `{text}`"
             )
         return None
 

@@ -182,7 +182,7 @@ SETTINGS = {
     # The servers' software and configuration
     "holdfast_release": Setting(
         "path",
-        "The [release](start/releases.md) of OpenBao or Vault to install: a version such as `openbao 2.6.2`, or "
+        "The [release](start/releases.md) of OpenBao or Vault to install: a version such as `openbao 2.7.4`, or "
         "the URL or path of a .tar.gz, .zip or .deb. Keep it set for as long as the cluster exists.",
         default="holdfast is installed",
         scope=Scope.ALL_OR_NONE,
