@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: the life of a cluster of Vault (or OpenBao) on port 443, which grows, gets a new version and new certificates,
-  is restored and removed; then a rollback
+about: the life of a cluster of Vault (or OpenBao) on port 443, which gets a new version, grows, gets new
+  certificates, shrinks, is restored and removed; then a rollback
 outage: 20
 default_timers: true
 steps:
@@ -15,12 +15,12 @@ steps:
         pid_file: /run/server/pid
         listener: {unix: {address: /run/server/api.sock}}
   - play: build
-  - hosts: {vault4: trixie, vault5: bookworm}
-  - play: grow
   - release: live
   - play: upgrade
     variables: {holdfast_snapshot_file: older.snap}
     away: 1
+  - hosts: {vault4: trixie, vault5: bookworm}
+  - play: grow
   - reboot: [vault5]
   - shell: >-
       systemctl start $(ls /etc | grep -x -e openbao -e vault) && test -s /run/server/pid -a -S /run/server/api.sock
@@ -41,6 +41,9 @@ steps:
     variables: {holdfast_rotate: ca_finish}
   - shell: "systemctl show -p MainPID $(ls /etc | grep -x -e openbao -e vault) | cmp - /root/before"
     host: all
+  - members: [vault1, vault2, vault3]
+  - play: shrink
+  - members: [vault1, vault2, vault3]  # The wiped hosts also leave the group of retired hosts.
   - play: snapshot
     variables: {holdfast_snapshot_file: newer.snap}
   - play: restore
@@ -52,7 +55,6 @@ steps:
     host: all
   # The rollback: new servers of the older version, with what was saved before the upgrade.
   - release: older
-  - members: [vault1, vault2, vault3]
   - play: build
   - shell: mv .holdfast/production/old-keys/*.keys.json keys.json
   - play: restore
