@@ -17,7 +17,7 @@ from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.vault_files import serve_cipher
 from ..plugin_utils._plan.inventory.extra_vars import refusal
 from ..plugin_utils._plan.inventory.paths import export_persistent_paths
-from ..plugin_utils._plan.inventory.unknown import host_errors
+from ..plugin_utils._plan.inventory.unknown import host_errors, of_all_hosts
 from ..plugin_utils._plan.inventory.values import RunVariables
 
 
@@ -29,8 +29,10 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         variables = task_vars or {}
         is_role = internals.is_in_role(self._task)
         # The collection's playbooks check their variables earlier.
-        if is_role and is_users_play(variables) and (error := refusal(host_errors(variables))):
-            return {"failed": True, "msg": error}
+        if is_role and is_users_play(variables):
+            errors = host_errors(variables, of_all_hosts(variables.get("hostvars", {})))
+            if errors:
+                return {"failed": True, "msg": refusal(errors)}
         export_persistent_paths(RunVariables(Templated(variables, self._templar.template)))
         with serve_cipher(self):
             return dict(super().run(tmp, task_vars))

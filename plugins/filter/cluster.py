@@ -13,6 +13,7 @@ from ..plugin_utils._plan.inventory import hosts as inventory_hosts
 from ..plugin_utils._plan.inventory.hosts import Member
 from ..plugin_utils._plan.inventory.local import HostsWithLocalDefaults
 from ..plugin_utils._plan.inventory.repository import repository
+from ..plugin_utils._plan.inventory.unknown import misspelling_errors, of_all_hosts, untemplated
 from ..plugin_utils._plan.inventory.values import absolute, flag, names
 
 
@@ -21,6 +22,9 @@ def members(hostvars: t.Mapping[str, t.Any], hosts: t.Sequence[str], playbook: b
 
     With `playbook`, reject variables that only apply when the roles are used directly.
     """
+    for host in hosts:
+        errors = misspelling_errors(untemplated(hostvars, host), of_all_hosts(hostvars))
+        inventory_hosts.check_host(host, errors)
     hostvars = HostsWithLocalDefaults(hostvars)
     if playbook:
         for host in hosts:

@@ -172,9 +172,10 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     def _hosts(self, terms: list[str], play_variables: dict[str, t.Any], kwargs: dict[str, t.Any]) -> list[str]:
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
-        from ..plugin_utils._plan.inventory.extra_vars import refusal_of
+        from ..plugin_utils._plan.inventory.extra_vars import cut_value_errors, refusal
         from ..plugin_utils._plan.inventory.invocation import read_invocation
         from ..plugin_utils._plan.inventory.unmanaged import group_of
+        from ..plugin_utils._plan.inventory.variables import variable_errors
 
         groups: dict[str, list[str]] = play_variables.get("groups") or {}
         group = group_of(groups, terms[0])
@@ -194,8 +195,9 @@ class LookupModule(LookupBase):  # type: ignore[misc]
                 return [",".join(wanted)]  # The first task validates the variables.
             Display().warning(f"The playbooks of holdfast.raft are skipped, because {_no_hosts_error(group, groups)}")
             return [NO_HOSTS]
-        if refusal := refusal_of(play_variables):
-            raise AnsibleLookupError(refusal)
+        # The first task checks the names, because only it sees the templates of the inventory.
+        if error := refusal(cut_value_errors() or variable_errors(play_variables)):
+            raise AnsibleLookupError(error)
         self._require(group, wanted, groups, str(play_variables.get("ansible_limit") or ""))
         return [",".join(wanted)]
 

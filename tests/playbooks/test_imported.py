@@ -151,6 +151,28 @@ def test_a_misspelt_variable_of_any_host_or_role_stops_the_run(repository):
 
 
 @pytest.mark.gate
+def test_no_name_in_the_inventory_blocks_an_urgent_playbook(repository):
+    own = {"holdfast_address": "https://a", "holdfast_configs": [], "holdfast_config": "{{ holdfast_configs }}"}
+    repository.set_variables(**own)
+    assert "there is no variable" not in repository.shell("ansible-playbook holdfast.raft.build")
+
+    wrong = {"holdfast_sael": {}, "holdfast_node_storage": "raft", "holdfast_data_dir": "/a"}
+    repository.set_variables(**own, **wrong, holdfast_node_settings="{{ {'max_lease_tll': 1} }}")
+    try:
+        output = " ".join(repository.site("snapshot", "seal", "unseal", "status").split())
+        assert "unsealed n1" in output
+        assert all(name in output for name in wrong)
+        assert "did you mean holdfast_seal?" in repository.site("build", fails=True)
+        repository.write("misspelt.yml", {"holdfast_grup": "staging"})
+        output = repository.shell("ansible-playbook holdfast.raft.seal -e @misspelt.yml", fails=True)
+        assert "did you mean holdfast_group?" in output
+        repository.set_variables(holdfast_node_settings="{{ {'max_lease_tll': 1} }}")
+        assert "did you mean max_lease_ttl?" in repository.site("build", fails=True)
+    finally:
+        repository.set_variables()
+
+
+@pytest.mark.gate
 def test_a_printed_command_acts_on_the_cluster_of_the_import(repository, archive):
     """The inventory's own cluster is not built, so a command that goes there fails."""
     host = {"holdfast_local_dir": str(repository.directory / "staging")}

@@ -54,9 +54,11 @@ Unless its row says otherwise, a variable belongs to the whole cluster.
 A run [stops if the hosts disagree](operate/several-clusters.md#variables-of-the-whole-cluster).
 
 The playbooks reject a wrong type before they change anything.
-They and the roles also reject a name that resembles one of ours, and a misspelt key in one of our dictionaries.
-Any other name that starts with `holdfast_` causes a warning, or stops the run if it is given with `-e`.
-Give your own variables another prefix.
+They and the roles also reject a misspelt key in one of our dictionaries, and a misspelt name.
+A name is misspelt if no template uses it, and it differs from one of ours only by one typing error, by underscores,
+or by `node_` or `pki_`.
+`status`, `unseal`, `seal` and `snapshot` only warn of a name in the inventory.
+Any other unused name that starts with `holdfast_` causes a warning, or stops the run if it is given with `-e`.
 For the order in which token sources apply, see
 [Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).
 

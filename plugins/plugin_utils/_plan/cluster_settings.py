@@ -22,8 +22,6 @@ from .run_inputs import RunInputs
 
 NAME = "holdfast_cluster_name"
 MANUAL = "docs/operate/several-clusters.md"
-# These must work in an emergency, whatever the inventory's faults are.
-NEVER_REFUSED = ("seal", "snapshot", "status", "unseal")
 
 
 def check(inputs: RunInputs) -> None:
@@ -31,7 +29,7 @@ def check(inputs: RunInputs) -> None:
     problem = disagreement(inputs)
     if not problem:
         return
-    if inputs.playbook.name not in NEVER_REFUSED:
+    if not inputs.playbook.is_urgent:
         raise NothingChanged(problem)
     inputs.warn(f"{problem}. This run uses the settings of {inputs.play_hosts[0]} for all hosts")
 

@@ -119,6 +119,11 @@ class Playbook(t.Generic[InputsT]):
         return (*self.variables, *OVERRIDE_VARIABLES) if self.overrides else self.variables
 
     @property
+    def is_urgent(self) -> bool:
+        """Return whether a cluster may need the playbook at once. It then only warns of the inventory's faults."""
+        return self.name in ("seal", "snapshot", "status", "unseal")
+
+    @property
     def needs_all_hosts(self) -> bool:
         """Return whether the playbook, or one that it includes, refuses every --limit that leaves out a server."""
         if self.limit_error or self.has_limit_rule:

@@ -20,10 +20,11 @@ from ...module_utils._base.hcl import TRUE, means_true
 from ...module_utils._base.overrides import Check
 from ...module_utils._base.text import assignment
 from ...module_utils._cluster.backup.schedule import Schedule
-from .inventory.hosts import Member, active_zone_of, check_role_only_variables, evaluate_settings, zone_of
+from .inventory.hosts import Member, active_zone_of, check_host, check_role_only_variables, evaluate_settings, zone_of
 from .inventory.overrides import overridden_checks
 from .inventory.paths import ControllerPaths, home_of
 from .inventory.registered import Registered
+from .inventory.unknown import key_errors
 from .inventory.unmanaged import group_of, unmanaged_error
 from .inventory.values import RunVariables, Variables, absolute, flag
 from .plan import MemberEntry, Options, Plan
@@ -174,8 +175,10 @@ class RunInputs:
     @functools.cached_property
     def members(self) -> dict[str, Member]:
         """Return the server of each wanted host. Raise AnsibleFilterError if a host has invalid variables."""
-        for host in self.wanted:
-            check_role_only_variables(host, self.hostvars[host])
+        if not self.playbook.is_urgent:
+            for host in self.wanted:
+                check_role_only_variables(host, self.hostvars[host])
+                check_host(host, key_errors(self.settings_of(host)))  # A template may have produced the keys.
         return self.servers(self.wanted)
 
     def servers(self, hosts: t.Iterable[str]) -> dict[str, Member]:

@@ -19,14 +19,14 @@ from ...module_utils._base.errors import RaftError
 from .inventory.extra_vars import refusal, refusal_of
 from .inventory.invocation import read_invocation
 from .inventory.templates import check_templates, referenced_names
-from .inventory.unknown import foreign_variable_warnings, host_errors, unused_option_errors
+from .inventory.unknown import foreign_variable_warnings, host_errors, of_all_hosts, unused_option_errors
 from .inventory.unseen import UnseenVariables, import_warnings
 from .inventory.values import Variables
+from .inventory.variables import role_only_errors
 from .repeated import in_option
 from .run_inputs import RunInputs
 
 CONFIG = "holdfast_config"
-NEVER_BLOCKED = ("status", "unseal", "seal", "snapshot")  # A cluster may need them at once.
 
 
 @dataclasses.dataclass(frozen=True)
@@ -43,21 +43,28 @@ class TaskVariables:
         """Warn about ignored variables.
 
         Raise RaftError if one is misspelt, invalid or misplaced, or if one in `names` cannot be templated for a host.
+        An urgent playbook only warns of a name in the inventory, and of a misplaced one.
         """
+        hostvars = self.values["hostvars"]
         run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
-        if error := refusal_of(run_variables):
+        if error := refusal_of(run_variables, of_all_hosts(hostvars)):
             raise RaftError(error)
+        given = [name for option in context.CLIARGS.get("extra_vars") or () for name in in_option(str(option))]
+        written = {**hostvars.raw_get(self.values["inventory_hostname"]), **run_variables}
+        if error := refusal(unused_option_errors(given, written)):
+            raise RaftError(error)
+
         # The run also reads the variables of hosts that are not in its play.
         hosts = [*inputs.groups[inputs.group], *inputs.leavers, *inputs.groups.get(inputs.old_group, ())]
         for host, variables in self._of_hosts(hosts):
-            if error := refusal(host_errors(variables)):
-                raise RaftError(f"the variables of the host {host}: {error}")
-        given = [name for option in context.CLIARGS.get("extra_vars") or () for name in in_option(str(option))]
-        written = {**self.values["hostvars"].raw_get(self.values["inventory_hostname"]), **run_variables}
-        if error := refusal(unused_option_errors(given, written)):
-            raise RaftError(error)
+            errors = host_errors(variables, of_all_hosts(hostvars))
+            if errors and not inputs.playbook.is_urgent:
+                raise RaftError(f"the variables of the host {host}: {refusal(errors)}")
+            if inputs.playbook.is_urgent:
+                for warning in [*errors, *role_only_errors(hostvars.raw_get(host))]:
+                    self.warn(warning)
         ignored = import_warnings(self.import_variables)
-        if ignored and inputs.playbook.name not in NEVER_BLOCKED:
+        if ignored and not inputs.playbook.is_urgent:
             raise RaftError(refusal(ignored))
         for warning in ignored:
             self.warn(warning)

@@ -18,6 +18,7 @@ from ansible import context
 from ansible.parsing.splitter import parse_kv, split_args
 
 from .unknown import misspelling_errors
+from .values import Variables
 from .variables import PREFIX, known, variable_errors
 
 ASSIGNMENT = re.compile(r"[A-Za-z_][\w.-]*=")
@@ -26,9 +27,12 @@ PAIRS = re.compile(r"holdfast_(auto_join|\w*postgresql\w*_url)=\w+=")
 MAY_BE_SECRET = re.compile(r"_(token|url|command|seal|environment|config|join|schedule|audit|settings|hcl|api)$")
 
 
-def refusal_of(variables: t.Mapping[str, t.Any]) -> str:
-    """Return the error for a run with a cut value or an invalid variable, or an empty string."""
-    return refusal(cut_value_errors() or [*misspelling_errors(variables), *variable_errors(variables)])
+def refusal_of(variables: Variables, others: t.Iterable[Variables] = ()) -> str:
+    """Return the error for a run with a cut value or an invalid variable, or an empty string.
+
+    A name that the templates of `others` use is not misspelt.
+    """
+    return refusal(cut_value_errors() or [*misspelling_errors(variables, others), *variable_errors(variables)])
 
 
 def refusal(errors: t.Sequence[str]) -> str:

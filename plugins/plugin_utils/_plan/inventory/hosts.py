@@ -19,8 +19,8 @@ from jinja2 import Undefined
 from ....module_utils._base.address import Endpoint, endpoint, is_ip, listener, overlap, url
 from ....module_utils._base.ansible_yaml import is_template
 from ....module_utils._host.network.routes import is_loopback
+from .extra_vars import refusal
 from .registered import Registered
-from .unknown import misspelling_errors
 from .values import Variables, flag, names
 from .variables import ROLE_ONLY, role_only_errors, variable_errors
 
@@ -50,8 +50,7 @@ class Member:
         # The cluster_hosts lookup has already checked the extra variables, but it cannot see host variables.
         if settings is None:
             settings = evaluate_settings(values)
-        if errors := [*misspelling_errors(settings), *variable_errors(settings)]:
-            raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}")
+        check_host(host, variable_errors(settings))
         node_id = _plain(host, values, "holdfast_node_id") or host
         if not node_id.strip() or _CONTROL_CHARACTERS.search(node_id) or len(node_id.encode()) > 255:
             raise AnsibleFilterError(
@@ -93,8 +92,13 @@ def api_address(host: str, values: Variables) -> str:
 
 def check_role_only_variables(host: str, values: Variables) -> None:
     """Raise AnsibleFilterError for role variables that the playbooks would ignore or only partly apply."""
-    if errors := role_only_errors(name for name in ROLE_ONLY if values.get(name) not in ("", None)):
-        raise AnsibleFilterError(f"the variables of the host {host}: {'; '.join(errors)}. Nothing was changed")
+    check_host(host, role_only_errors(name for name in ROLE_ONLY if values.get(name) not in ("", None)))
+
+
+def check_host(host: str, errors: t.Sequence[str]) -> None:
+    """Raise AnsibleFilterError if there are errors in a host's variables."""
+    if errors:
+        raise AnsibleFilterError(f"the variables of the host {host}: {refusal(errors)}")
 
 
 def conflicts(servers: t.Sequence[tuple[Member, Variables]]) -> list[str]:

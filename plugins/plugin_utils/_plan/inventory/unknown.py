@@ -2,19 +2,20 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Errors for variables and keys that look like ours but would have no effect, with the name that was probably meant.
+"""Errors for misspelt variables and keys, with the name that was meant. No I/O.
 
-No I/O.
+A name is misspelt if it is a close spelling of one of our variables, and no template uses it.
 """
 
 from __future__ import annotations
 
-import difflib
 import functools
+import re
 import typing as t
 
+from ....module_utils._base.ansible_yaml import is_template
 from . import server_keys
-from .templates import referenced_names
+from .references import scalars_in
 from .values import Variables
 from .variables import PREFIX, ROLE_ONLY, known
 
@@ -30,86 +31,93 @@ INVENTORY_FACTS = {
     "holdfast_version",
 }
 INTERNAL = {"holdfast_plan", "holdfast_state_dir", "holdfast_node_restart_pending"}
-# Common guesses that do not resemble the right name.
-GUESSES = {
-    "auto_unseal": "holdfast_seal",
-    "version": "holdfast_release (OpenBao, Vault) or holdfast_node_archive (holdfast)",
-    "ui": "holdfast_node_settings: {ui: true}",
-    "pki_path": "holdfast_pki_dir",
-    "pki_clients": "holdfast_pki_client_names",
-    "port": "holdfast_node_api_addr",
-    "address": "holdfast_node_api_addr",
-    "unseal_keys": "holdfast_shares_file",
-    "key_shares": "holdfast_secret_shares",
-    "key_threshold": "holdfast_secret_threshold",
-    "root_token": "holdfast_token",
-    **dict.fromkeys(("policies", "mounts", "auth_methods"), "holdfast_config"),
-}
-MIN_SIMILARITY = 0.75
 
 
-def misspelling_errors(variables: Variables) -> list[str]:
-    """Return an error for each unknown variable that resembles one of ours, and each misspelt key in one of ours."""
-    errors = []
-    for name in _unknown_names(variables):
-        if meant := suggestion(name):
-            errors.append(f"there is no variable {name}; did you mean {meant}?")
+def misspelling_errors(variables: Variables, others: t.Iterable[Variables] = ()) -> list[str]:
+    """Return an error for each misspelt name and key. The templates of `others` may use a name too.
+
+    All variables are untemplated.
+    """
+    suspects = [name for name in _unknown_names(variables) if suggestion(name)]
+    misspelt = _unused(_unused(suspects, [variables]), others)
+    errors = [f"there is no variable {name}; did you mean {suggestion(name)}?" for name in misspelt]
+    return errors + key_errors(variables)
+
+
+def host_errors(variables: Variables, others: t.Iterable[Variables] = ()) -> list[str]:
+    """Return the `misspelling_errors` of a host, and those that only all of its variables together can show."""
+    errors = misspelling_errors(variables, others)
+    if "holdfast_data_dir" in variables and "holdfast_service" not in variables:
+        errors.append("holdfast_data_dir works only with holdfast_service; did you mean holdfast_node_data_dir?")
+    return errors
+
+
+def key_errors(variables: Variables) -> list[str]:
+    """Return an error for each misspelt key in one of our dictionaries."""
+    errors: list[str] = []
     for name, tables in server_keys.KEYS.items():
         if name in variables:
             errors += _key_errors(name, variables[name], tables)
     return errors
 
 
-def host_errors(variables: Variables) -> list[str]:
-    """Return the `misspelling_errors` of a host, and those that only all of its variables together can show."""
-    errors = misspelling_errors(variables)
-    if "holdfast_data_dir" in variables and "holdfast_service" not in variables:
-        errors.append("holdfast_data_dir works only with holdfast_service; did you mean holdfast_node_data_dir?")
-    return errors
-
-
 def unused_option_errors(given: t.Collection[str], variables: Variables) -> list[str]:
     """Return an error for each name `given` with -e that has our prefix, is not ours, and is in no template."""
     foreign = [name for name in _unknown_names(given) if name.startswith(PREFIX)]
-    if not foreign:
-        return []
-    used = {name for value in variables.values() for name in referenced_names(value)}
     return [
         f"there is no variable {name}, so -e would have no effect; see docs/variables.md"
-        for name in foreign
-        if name not in used
+        for name in _unused(foreign, [variables])
     ]
 
 
-def foreign_variable_warnings(names: t.Collection[str]) -> list[str]:
-    """Return a warning for each variable that has our prefix, and resembles none of ours."""
+def foreign_variable_warnings(variables: Variables) -> list[str]:
+    """Return a warning for each variable that has our prefix, is no close spelling of ours, and is in no template."""
+    foreign = [name for name in _unknown_names(variables) if name.startswith(PREFIX) and not suggestion(name)]
     return [
         f"{name} is not a variable of holdfast.raft; see docs/variables.md. If it is your own, give it another prefix"
-        for name in _unknown_names(names)
-        if name.startswith(PREFIX) and not suggestion(name)
+        for name in _unused(foreign, [variables])
     ]
+
+
+def untemplated(hostvars: t.Any, host: str) -> Variables:
+    """Return a host's variables from Ansible's hostvars, or from a plain dictionary."""
+    if host not in hostvars:
+        return {}
+    return t.cast(Variables, hostvars.raw_get(host) if hasattr(hostvars, "raw_get") else hostvars[host])
+
+
+def of_all_hosts(hostvars: t.Any) -> t.Iterator[Variables]:
+    """Yield the untemplated variables of each host."""
+    return (untemplated(hostvars, host) for host in hostvars)
 
 
 @functools.lru_cache(maxsize=None)
 def suggestion(name: str) -> str:
-    """Return the variable that the unknown `name` probably stands for, or an empty string."""
-    names = known() - INTERNAL
+    """Return the variable of which the unknown `name` is a close spelling, or an empty string.
+
+    That is one typing error away, or differs only in its underscores and in the part node_ or pki_.
+    """
+    names = sorted(known() - INTERNAL)
     lowercase = name.lower()
-    # The typing error may be in the prefix.
-    candidates = [other for other in sorted(names) if _is_typo(lowercase, other)]
-    if lowercase.startswith(PREFIX):
-        word = _word(lowercase)
-        exact = [other for part in ("node_", "", "pki_") if (other := f"{PREFIX}{part}{word}") in names]
-        if not exact and word in GUESSES:
-            return GUESSES[word]
-        # Without the prefixes, which would make all names look alike.
-        by_word = {_word(other): other for other in sorted(names - {"holdfast_api"})}
-        similar = [by_word[other] for other in difflib.get_close_matches(word, by_word, n=1, cutoff=MIN_SIMILARITY)]
-        candidates = candidates or exact or similar
+    candidates = [other for other in names if _is_typo(lowercase, other)]
+    candidates += [other for other in names if _stem(lowercase) == _stem(other)]
     if not candidates:
         return ""
     replacement = ROLE_ONLY.get(candidates[0], "")
     return replacement if replacement in names else candidates[0]
+
+
+def _unused(names: list[str], sources: t.Iterable[Variables]) -> list[str]:
+    """Return the names that are in no template of the sources. A source is read only while a name is left."""
+    if not names:
+        return []
+    for variables in sources:
+        texts = [text for text in scalars_in(list(variables.values())) if isinstance(text, str) and is_template(text)]
+        words = set(re.findall(r"\w+", " ".join(texts)))
+        names = [name for name in names if name not in words]
+        if not names:
+            break
+    return names
 
 
 def _unknown_names(names: t.Iterable[str]) -> list[str]:
@@ -142,6 +150,6 @@ def _is_typo(name: str, other: str) -> bool:
     return has_added_character or has_missing_character or has_wrong_character or has_swapped_neighbours
 
 
-def _word(name: str) -> str:
-    """Return a variable's name without holdfast_ and node_."""
-    return name[len(PREFIX) :].removeprefix("node_")
+def _stem(name: str) -> str:
+    """Return a variable's name without the part node_ or pki_, and without underscores."""
+    return re.sub(rf"^{PREFIX}(node_|pki_)+", PREFIX, name).replace("_", "")

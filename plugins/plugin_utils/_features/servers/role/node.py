@@ -33,7 +33,7 @@ from ...._plan.inventory.hosts import api_address
 from ...._plan.inventory.local import HostsWithLocalDefaults, port_variable
 from ...._plan.inventory.overrides import overridden_checks, override_error
 from ...._plan.inventory.templates import check_templates
-from ...._plan.inventory.unknown import foreign_variable_warnings, host_errors
+from ...._plan.inventory.unknown import foreign_variable_warnings, host_errors, of_all_hosts
 from ...._plan.inventory.values import RunVariables
 from ...._plan.modules import ANONYMOUS
 from ...status.leaders import STATUS_TIMEOUT_S
@@ -102,7 +102,8 @@ class NodeTask:
     def check_role_variables(self, options: Values) -> None:
         """Validate the variables of a user's play that calls the role. The collection's playbooks do that earlier."""
         if forecast.is_users_play(self.task_vars):
-            if error := refusal(cut_value_errors() or host_errors(self.task_vars)):
+            others = of_all_hosts(self.task_vars.get("hostvars", {}))
+            if error := refusal(cut_value_errors() or host_errors(self.task_vars, others)):
                 raise RaftError(error)
             for warning in foreign_variable_warnings(self.task_vars):
                 self.warn(warning)

@@ -12,7 +12,6 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import server_keys
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unknown import (
-    GUESSES,
     INTERNAL,
     foreign_variable_warnings,
     host_errors,
@@ -32,9 +31,6 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.vari
         ("holdfast_node_release", "holdfast_release"),
         ("holdfast_node_node_id", "holdfast_node_id"),
         ("holdfast_tls_ca_src", "holdfast_ca_cert"),
-        ("holdfast_auto_unseal", "holdfast_seal"),
-        ("holdfast_ui", "holdfast_node_settings: {ui: true}"),
-        ("holdfast_version", "holdfast_release"),
         ("holdfast_data_dir", "holdfast_node_data_dir"),
         ("holdfast_local_dirs", "holdfast_local_dir"),
         ("holdfast_item_to", "holdfast_items_to"),
@@ -49,7 +45,7 @@ def test_a_name_like_one_of_ours_is_refused_with_the_right_name(name: str, meant
     (error,) = host_errors({name: "", "ansible_host": "n1"})
     assert name in error
     assert f"did you mean {meant}" in error
-    assert foreign_variable_warnings([name]) == []
+    assert foreign_variable_warnings({name: ""}) == []
 
 
 def test_one_typing_error_in_any_variable_is_refused() -> None:
@@ -64,11 +60,32 @@ def test_one_typing_error_in_any_variable_is_refused() -> None:
                 assert misspelt in names or host_errors({misspelt: "x"}), misspelt
 
 
-@pytest.mark.parametrize("name", ["holdfast_color", "holdfast_team", "holdfast_ticket_url", "holdfast_app_database"])
-def test_a_name_that_resembles_nothing_is_accepted(name: str) -> None:
+OWN_WORDS = (
+    "color team ticket_url app_database address version config_base policies mounts ui port url host ip users "
+    "root_token unseal_keys config_extra release_notes snapshot_bucket cluster_names_by_site"
+)
+
+
+@pytest.mark.parametrize("name", [f"holdfast_{word}" for word in OWN_WORDS.split()])
+def test_a_name_that_is_no_close_spelling_is_accepted(name: str) -> None:
     assert host_errors({name: "x", "threshold": 1, "last_seal": 2}) == []
-    (warning,) = foreign_variable_warnings([name, "threshold"])
+    (warning,) = foreign_variable_warnings({name: "x", "threshold": 1})
     assert "If it is your own, give it another prefix" in warning
+
+
+@pytest.mark.parametrize("name", ["holdfast_configs", "holdfast_settings", "holdfast_team"])
+@pytest.mark.parametrize(
+    "template", ["{{ NAME }}", "{% if NAME %}a{% endif %}", "{{ hostvars.n1.NAME }}", "{{ lookup('vars', 'NAME') }}"]
+)
+def test_a_name_that_a_template_uses_is_the_teams_own(name: str, template: str) -> None:
+    user = {"anything": [{"value": template.replace("NAME", name)}]}
+    assert host_errors({name: "x", **user}) == []
+    assert host_errors({name: "x"}, others=[{}, user]) == []
+    assert foreign_variable_warnings({name: "x", **user}) == []
+
+
+def test_plain_text_and_a_longer_name_are_no_use() -> None:
+    assert host_errors({"holdfast_configs": 1, "note": "holdfast_configs", "other": "{{ holdfast_configs_a }}"})
 
 
 @pytest.mark.parametrize(
@@ -119,12 +136,12 @@ def test_the_collections_own_variables_are_accepted() -> None:
     assert {"holdfast_plan", "holdfast_result_snapshot"} <= set(defined)
     names = {*known(), *facts, *defined} - {"holdfast_retired"}
     assert host_errors(dict.fromkeys(names)) == []
-    assert foreign_variable_warnings(names) == []
+    assert foreign_variable_warnings(dict.fromkeys(names)) == []
 
 
-def test_suggestions_and_the_reference_name_real_variables() -> None:
+def test_the_reference_names_real_variables() -> None:
     common = (ROOT / "docs" / "variables.md").read_text().partition("## All variables")[0]
-    assert set(re.findall(r"holdfast_\w+", " ".join([common, *GUESSES.values()]))) - known() == set()
+    assert set(re.findall(r"holdfast_\w+", common)) - known() == set()
 
 
 def test_an_unknown_option_is_refused_unless_a_template_uses_it():
