@@ -123,8 +123,11 @@ def test_bad_variables_stop_an_imported_playbook(repository):
     assert "did you mean holdfast_force?" in repository.site("unseal", vars={"holdfast_forc": True}, fails=True)
     unknown = repository.site("shrink", options="-e holdfast_wipe_data=false", fails=True)
     assert "there is no variable holdfast_wipe_data" in unknown
-    ignored = repository.site("build", vars={"holdfast_node_non_voter": True}, options="--check", fails=True)
-    assert "holdfast_node_non_voter does not work in the vars of import_playbook" in ignored
+    repository.set_variables(holdfast_environment="{{ environment_of_site | default({}) }}")
+    lasting = {"holdfast_node_non_voter": True, "holdfast_audit": [{"type": "file"}], "environment_of_site": {}}
+    ignored = " ".join(repository.site("build", vars=lasting, fails=True).split())
+    assert all(f"{name} does not work in the vars of import_playbook" in ignored for name in lasting)
+    assert not (repository.directory / "cluster").exists()
     cut_value = "-e holdfast_release='openbao 2.6.2'"
     assert "-e has cut the value of holdfast_release" in repository.site("build", options=cut_value, fails=True)
     assert "-e has cut the value of holdfast_release" in repository.shell(
@@ -175,7 +178,7 @@ def test_no_name_in_the_inventory_blocks_an_urgent_playbook(repository):
 @pytest.mark.gate
 def test_a_printed_command_acts_on_the_cluster_of_the_import(repository, archive):
     """The inventory's own cluster is not built, so a command that goes there fails."""
-    host = {"holdfast_local_dir": str(repository.directory / "staging")}
+    host = {"holdfast_local_dir": str(repository.directory / "staging"), "holdfast_node_archive": archive}
     repository.write("inventory/more.yml", {"staging": {"hosts": {"s1": host}}})
     repository.write("ansible.cfg", (repository.directory / "ansible.cfg").read_text().replace("/hosts.yml", ""))
     variables = {
@@ -183,8 +186,7 @@ def test_a_printed_command_acts_on_the_cluster_of_the_import(repository, archive
         "holdfast_group": "{{ stage }}",
         "holdfast_cluster_name": "{{ stage }}",
         "holdfast_secrets_dir": "{{ holdfast_local_dir }}/keys of {{ stage }}",
-        "holdfast_node_archive": archive,
-        "holdfast_environment": {"A_PASSWORD": "planted"},
+        "holdfast_postgresql_controller_url": "password=planted",
     }
     try:
         repository.site("build", "seal", vars=variables)

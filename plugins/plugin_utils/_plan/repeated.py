@@ -6,13 +6,13 @@
 
 The command calls our playbook directly, so it gets neither the `vars` of an import nor this run's single variables.
 Variables that allow or describe one change, such as holdfast_confirm, are never repeated. Nor are secrets.
+The settings of the servers need no repetition, because an import refuses them.
 """
 
 from __future__ import annotations
 
 import contextlib
 import json
-import re
 import typing as t
 
 import yaml
@@ -24,15 +24,7 @@ from ansible.utils.vars import load_extra_vars
 from .inventory.extra_vars import MAY_BE_SECRET
 from .inventory.templates import referenced_names
 from .inventory.values import RunVariables, Variables
-from .inventory.variables import (
-    CLUSTER_ROLE_SETTINGS,
-    LOCATION_VARIABLES,
-    RELEASE_VARIABLES,
-    ROLE_ONLY,
-    SETTINGS,
-    Scope,
-    role_variables,
-)
+from .inventory.variables import CLUSTER_ROLE_SETTINGS, LOCATION_VARIABLES, SETTINGS, Scope
 
 # The key of the result of `of_task` among a run's variables. It is no valid name of a variable.
 REPEATED = "repeated variables"
@@ -57,24 +49,17 @@ SELECTING = (
     "holdfast_pki_dir",
     *(f"holdfast_node_{name}" for name in ("instance", "unit", "prefix", "config_dir", "data_dir", "run_dir")),
 )
-# The other lasting settings. Without those of an import, a printed `build` would undo them.
-LASTING = (
-    *RELEASE_VARIABLES,
-    *sorted(set(role_variables()) - {*ROLE_ONLY, "holdfast_pki_new_ca", "holdfast_node_backup_id"}),
-    *(name for name in SETTINGS if MAY_BE_SECRET.search(name)),
+# These say how a run works on the cluster. They are repeated only from an import.
+WORKING = (
     "holdfast_after_host",
-    "holdfast_auto_join_port",
-    "holdfast_auto_join_scheme",
     "holdfast_before_host",
     "holdfast_certificate_days",
-    "holdfast_extras",
-    "holdfast_firewall",
-    "holdfast_leader_tls_servername",
+    "holdfast_node_archive_cache",
+    "holdfast_node_become",
     "holdfast_snapshot_keep",
 )
 # A command is printed as it is written. The variables in its templates may be secrets.
 COMMANDS = ("holdfast_shares_command", "holdfast_token_command")
-PLAIN_REFERENCE = re.compile(r"\{\{\s*\w+\s*\}\}")
 
 
 def in_option(option: str) -> dict[str, t.Any]:
@@ -112,7 +97,7 @@ def of_task(imported: Variables, written: Variables, evaluate: t.Callable[[t.Any
         of_this_run.update(in_option(str(option)))
 
     repeated = {}
-    for name in dict.fromkeys((*SELECTING, *LASTING)):
+    for name in (*SELECTING, *WORKING):
         value = written.get(name)
         used = {other: of_this_run[other] for other in sorted(_used_names(value, written)) if other in of_this_run}
         lost = {other: used[other] for other in used if other not in SELECTING}
@@ -136,8 +121,7 @@ def _stand_ins(
         with contextlib.suppress(AnsibleError):
             result = evaluate(value)
     if may_be_secret(name, result):
-        refers_to_inventory = isinstance(value, str) and PLAIN_REFERENCE.fullmatch(value) and not lost
-        return as_written if refers_to_inventory else {}
+        return {}
     setting = {**SETTINGS, **CLUSTER_ROLE_SETTINGS}.get(name)
     if setting and setting.scope is Scope.CLUSTER:
         return {name: result}

@@ -63,7 +63,7 @@ class TaskVariables:
             if inputs.playbook.is_urgent:
                 for warning in [*errors, *role_only_errors(hostvars.raw_get(host))]:
                     self.warn(warning)
-        ignored = import_warnings(self.import_variables)
+        ignored = import_warnings(self.import_variables, (variables for _host, variables in self._of_hosts(hosts)))
         if ignored and not inputs.playbook.is_urgent:
             raise RaftError(refusal(ignored))
         for warning in ignored:

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Detection of settings in the group_vars and host_vars beside the user's playbook.
+"""Detection of settings in the `vars` of an import, and in the group_vars and host_vars beside the user's playbook.
 
-Ansible gives each play only the variables beside its own file, so an imported playbook does not see these.
+Ansible gives each play only the variables beside its own file, so an imported playbook does not see the latter.
 """
 
 from __future__ import annotations
@@ -17,31 +17,57 @@ from ansible.parsing.dataloader import DataLoader
 
 from .templates import referenced_names
 from .values import Variables
-from .variables import PREFIX, ROLE_ONLY, known, role_only_errors
+from .variables import PREFIX, RELEASE_VARIABLES, ROLE_ONLY, known, role_only_errors, role_variables
 
 FOLDERS = ("group_vars", "host_vars")
 NOT_SETTINGS = {"holdfast_api", "holdfast_plan", *ROLE_ONLY}  # These are for the user's own plays.
-# The plan reads these for all hosts at once, from hostvars, which lack the variables of an import.
+# These have no effect on the servers' files.
+OF_CONTROLLER = {"holdfast_node_become", "holdfast_node_archive_cache", "holdfast_pki_dir", "holdfast_state_dir"}
+OF_ONE_RUN = {"holdfast_node_backup_id", "holdfast_node_restart_pending"}
+# The settings that last on the servers. A run without the import would undo them.
 INVENTORY_ONLY = (
-    "holdfast_node_id",
-    "holdfast_node_api_addr",
-    "holdfast_node_cluster_addr",
-    "holdfast_node_non_voter",
-    "holdfast_zone",
+    *sorted(set(role_variables()) - {*ROLE_ONLY, *OF_CONTROLLER, *OF_ONE_RUN}),
+    *RELEASE_VARIABLES,
     "holdfast_active_zone",
-    "holdfast_pki_api_addr",
-    "holdfast_pki_subject_alt_names",
+    "holdfast_audit",
+    "holdfast_auto_join",
+    "holdfast_auto_join_port",
+    "holdfast_auto_join_scheme",
+    "holdfast_config",
+    "holdfast_config_prune",
+    "holdfast_environment",
+    "holdfast_extras",
+    "holdfast_firewall",
+    "holdfast_leader_tls_servername",
+    "holdfast_pki",
+    "holdfast_postgresql_table",
+    "holdfast_postgresql_url",
+    "holdfast_retry_join",
+    "holdfast_seal",
+    "holdfast_snapshot_schedule",
+    "holdfast_storage",
     "holdfast_tls_cert",
     "holdfast_tls_key",
+    "holdfast_tls_server_name",
+    "holdfast_zone",
 )
 
 
-def import_warnings(names: t.Collection[str]) -> list[str]:
-    """Return a warning for each variable that has no effect, or only a part of it, in the `vars` of an import."""
+def import_warnings(names: t.Collection[str], variables: t.Iterable[Variables] = ()) -> list[str]:
+    """Return a warning for each of the `names` in the `vars` of an import that does not belong there.
+
+    `variables` has the untemplated variables of each host. A name of the user's own is misplaced if a lasting setting
+    uses it.
+    """
+    lasting = set(INVENTORY_ONLY)
+    own_names = set(names) - known()
+    if own_names:
+        for of_host in variables:
+            lasting |= own_names & _with_references(set(INVENTORY_ONLY), of_host)
     warnings = [
-        f"{name} does not work in the vars of import_playbook; set it in the inventory"
-        for name in INVENTORY_ONLY
-        if name in names
+        f"{name} does not work in the vars of import_playbook, because other runs would lack it; set it in the "
+        "inventory"
+        for name in sorted(lasting.intersection(names))
     ]
     return warnings + role_only_errors(names)
 

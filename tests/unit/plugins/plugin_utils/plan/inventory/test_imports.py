@@ -18,6 +18,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.unse
     UnseenVariables,
     import_warnings,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.repeated import SELECTING, WORKING
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_playbook
 
 BUILD_VARIABLES = find_playbook("build").all_variables
@@ -126,5 +127,29 @@ def test_a_variable_that_would_change_nothing_is_not_reported(tmp_path, files, i
 
 
 def test_variables_that_do_not_work_in_an_import_are_named():
-    warnings = import_warnings(["holdfast_audit", "holdfast_node_non_voter", "holdfast_node_cluster_name"])
+    warnings = import_warnings(["holdfast_group", "holdfast_node_non_voter", "holdfast_node_cluster_name"])
     assert [warning.split()[0] for warning in warnings] == ["holdfast_node_non_voter", "holdfast_node_cluster_name"]
+
+
+def test_each_variable_of_build_is_refused_in_an_import_or_repeated_or_meant_for_one_run():
+    """A new variable of build needs this decision, or a printed command may undo it."""
+    refused = {name for name in BUILD_VARIABLES if import_warnings([name])}
+    assert {"holdfast_audit", "holdfast_seal", "holdfast_release", "holdfast_node_settings"} <= refused
+    of_one_run = (
+        "adopt_home allow_ephemeral config_resend config_resend_only config_show_drift config_show_policies confirm "
+        "force leave_sealed node_backup_id node_restart_pending override pgp_keys pki_new_ca remove report_file "
+        "restart secret_shares secret_threshold state_dir token wait_timeout"
+    )
+    assert BUILD_VARIABLES - refused - {*SELECTING, *WORKING} == {f"holdfast_{name}" for name in of_one_run.split()}
+
+
+def test_a_variable_that_a_lasting_setting_uses_is_refused_in_an_import():
+    imported = {"devices": [], "stage": "a", "holdfast_cluster_name": "a"}
+    inventory = {
+        "holdfast_audit": "{{ all_devices }}",
+        "all_devices": "{{ devices | default([]) }}",
+        "holdfast_home": "/{{ stage }}",
+        "holdfast_node_instance": "{{ holdfast_cluster_name }}",
+    }
+    (warning,) = import_warnings(imported, [imported, {**inventory, **imported}])
+    assert warning.startswith("devices does not work")
