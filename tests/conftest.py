@@ -47,7 +47,7 @@ def _use_english_messages() -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     _use_english_messages()
-    os.environ.pop("CI", None)  # The guard of CI jobs refuses keys on a runner, and has its own tests.
+    os.environ.pop("CI", None)  # The guard of CI jobs refuses new keys, and has its own tests.
     gc.set_threshold(100_000)  # Collecting the tests creates many objects, and little garbage.
     for marker in MARKERS:
         config.addinivalue_line("markers", marker)

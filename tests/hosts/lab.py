@@ -409,7 +409,7 @@ class Lab:
         kept = {
             name: value
             for name, value in os.environ.items()
-            if not name.startswith(("ANSIBLE_", "VAULT_", "BAO_", "HOLDFAST_"))
+            if name != "CI" and not name.startswith(("ANSIBLE_", "VAULT_", "BAO_", "HOLDFAST_"))
         }
         if self.offline:
             kept.pop("PIP_FIND_LINKS", None)

@@ -7,8 +7,8 @@
 AWX runs each job in a container, and discards the container afterwards. ansible-runner and ansible-navigator can also
 run directly on a machine, where they discard only their own temporary directories.
 
-A CI job can commit its records, or keep a snapshot as an artifact. Only keys are refused there, because a job that
-fails before its commit would lose the cluster.
+Nothing shows which files a CI job keeps, so its keys and its rollback snapshot go only to holdfast_persistent_paths.
+Its other files may go anywhere, because it can commit them.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ ENTRYPOINT = "/opt/builder/bin/entrypoint"
 PERSISTENT = "HOLDFAST_PERSISTENT_PATHS"  # The action plugins set this from holdfast_persistent_paths.
 TEST_CLUSTER = "HOLDFAST_TEST_CLUSTER"  # The action plugins set this for a local cluster.
 MOLECULE = "MOLECULE_EPHEMERAL_DIRECTORY"
-WORKING_COPIES = ("CI_PROJECT_DIR", "GITHUB_WORKSPACE")
-# GitLab's and GitHub's signs of a runner that serves one job
-DISPOSABLE_RUNNERS = {"CI_DISPOSABLE_ENVIRONMENT": "true", "RUNNER_ENVIRONMENT": "github-hosted"}
+CI_ADVICE = (
+    "run this on a machine that keeps its files, or choose a directory that outlasts the job, and list it in the "
+    "variable holdfast_persistent_paths"
+)
 JOB = "/runner"  # AWX's private directory for one job
 # non-persistent file systems; overlay is the container's own, or a mount with option O
 IN_MEMORY = ("tmpfs", "ramfs", "overlay", "squashfs")
@@ -105,9 +106,16 @@ def loss_reason(path: str, is_key: bool = False) -> str:
             place = "an execution environment"
     elif _is_discarded_by_runner(path):
         place = "a temporary directory of ansible-runner"
-    elif is_key and in_ci():
-        place = _place_in_ci(path)
-    return f"{path} would be written inside {place}, which is thrown away after the job" if place else ""
+    if place:
+        return f"{path} would be written inside {place}, which is thrown away after the job"
+    return ci_loss_reason(path) if is_key else ""
+
+
+def ci_loss_reason(path: str) -> str:
+    """Return why a CI job must not keep the only copy of something at `path`, or ""."""
+    if not in_ci() or _is_declared_persistent(os.path.realpath(os.path.expanduser(path))):
+        return ""
+    return f"{path} would be written by a CI job outside holdfast_persistent_paths, so it may end with the job"
 
 
 def loss_error(path: str, alternative: str = "", is_key: bool = False) -> str:
@@ -118,10 +126,13 @@ def loss_error(path: str, alternative: str = "", is_key: bool = False) -> str:
     reason = loss_reason(path, is_key)
     if not reason:
         return ""
-    safe_place = "mounted into it" if in_execution_environment() else "outside it"
     advice = f"{alternative}, or " if alternative else ""
     if is_key and in_ci():
-        advice = f"run this on a machine that keeps its files, or {advice}"
+        return (
+            f"{reason}: {advice}{CI_ADVICE}. For a throw-away cluster, set allow_ephemeral (in the playbooks: "
+            "holdfast_allow_ephemeral)"
+        )
+    safe_place = "mounted into it" if in_execution_environment() else "outside it"
     return (
         f"{reason}: {advice}name a path that is {safe_place} "
         "(in the playbooks: holdfast_home, or the variable for this path). If this path "
@@ -144,19 +155,6 @@ def check(path: str, allow_ephemeral: bool, alternative: str = "", is_key: bool 
     """Raise KeyStoreError if an irreplaceable file must not be written to `path`. See `write_error`."""
     if error := write_error(path, allow_ephemeral, alternative, is_key):
         raise KeyStoreError(error)
-
-
-def _place_in_ci(path: str) -> str:
-    """Return the temporary place of a CI job that holds `path`, or ""."""
-    real_path = os.path.realpath(os.path.expanduser(path))
-    if _is_declared_persistent(real_path):
-        return ""
-    if is_in_repository(real_path) or _below_any(real_path, map(os.environ.get, WORKING_COPIES)):
-        return "the working copy of a CI job"
-    is_disposable = any(os.environ.get(name) == value for name, value in DISPOSABLE_RUNNERS.items())
-    if is_disposable and not is_mounted(path, _read_mount_table()):
-        return "the runner of a CI job"
-    return ""
 
 
 def _is_plain_machine() -> bool:

@@ -3,6 +3,9 @@
 repository: "{{ inventory_dir | holdfast.raft.repository }}"
 holdfast_cluster_name: production
 holdfast_home: "{{ repository }}/clusters/production"
+# A job that changes the version saves a snapshot for the rollback, in a directory that outlasts the job.
+holdfast_snapshot_dir: "{{ lookup('ansible.builtin.env', 'SNAPSHOT_DIR') }}"
+holdfast_persistent_paths: "{{ lookup('ansible.builtin.env', 'SNAPSHOT_DIR') }}"
 
 # For GitLab. Put in your server and the ID of your project.
 ci_issuer: {oidc_discovery_url: "https://gitlab.example"}

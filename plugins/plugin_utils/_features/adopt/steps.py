@@ -23,7 +23,7 @@ from ..._plan import command_line
 from ..._plan.modules import RunModule, membership_symptoms, raft_info
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
-from ..servers import build, restarts
+from ..servers import build, restarts, version_change
 from ..snapshot import steps
 from ..status import closing, summary
 from ..status.evidence import gather
@@ -110,7 +110,8 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         warnings.append("The servers' API has no TLS, so tokens and unseal keys cross the network unencrypted")
     if switching and not has_begun:
         path = steps.rollback_path(inputs, run_module, "adoption")
-        build_plan["rollback_snapshot"] = {"path": path, "versions": "", "obstacle": "", "is_required": True}
+        obstacle = version_change.ci_obstacle(inputs)
+        build_plan["rollback_snapshot"] = {"path": path, "versions": "", "obstacle": obstacle, "is_required": True}
         build_plan["saving_first"] = switching[:1]
     return {**build_plan, **entries, "warnings": warnings}
 
@@ -211,10 +212,11 @@ def status_errors(inputs: RunInputs, info: ClusterInfo) -> list[str]:
 def require_snapshot(inputs: RunInputs, _run_module: RunModule, plan: AdoptionPlan) -> ModuleResult:
     """Return a line that names the snapshot from before the adoption. Raise RaftError if it was not saved."""
     path = plan["rollback_snapshot"]["path"]
-    if inputs.check_mode:
+    obstacle = plan["rollback_snapshot"]["obstacle"]
+    if inputs.check_mode and not obstacle:
         return {"line": "a snapshot would be saved first"}
     if not os.path.isfile(path):
-        reason = str(inputs.result.get("msg") or "no file was written").rstrip(".")
+        reason = obstacle or str(inputs.result.get("msg") or "no file was written").rstrip(".")
         raise RaftError(f"No server was adopted, because the snapshot was not saved: {reason}")
     return {"line": f"this snapshot was saved first: {path}"}
 

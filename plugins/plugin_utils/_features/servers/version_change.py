@@ -14,7 +14,7 @@ from __future__ import annotations
 import os
 import typing as t
 
-from ....module_utils._base import overrides
+from ....module_utils._base import ephemeral, overrides
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import Preflight
@@ -83,11 +83,11 @@ def plan_safeguards(
         return {}
     unseals_first = inputs.playbook.builds and set(change.hosts) <= set(restarting)
     checks = _plan_checks(inputs, change, preflight, unseals_first)
-    if inputs.playbook.upgrades:  # It has saved a snapshot already.
+    obstacle = ci_obstacle(inputs)
+    if inputs.playbook.upgrades and not obstacle:  # It has saved a snapshot already.
         return checks
     path = steps.rollback_path(inputs, run_module)
     can_save_now = preflight["has_leader"] or inputs.in_database
-    obstacle = ""
     if installed.write_error(inputs, [path]):
         obstacle = f"{inputs.paths.snapshots} is inside an installed collection. Set holdfast_snapshot_dir"
     elif not can_save_now and not unseals_first:
@@ -104,6 +104,17 @@ def plan_safeguards(
     else:
         safeguards["saving_after_unseal"] = change.hosts[:1]
     return {**plan_report(inputs, change, preflight["versions"]), **safeguards, **checks}
+
+
+def ci_obstacle(inputs: RunInputs) -> str:
+    """Return why a CI job would lose the snapshot for the rollback, or ""."""
+    place = inputs.paths.snapshots
+    if inputs.playbook.upgrades:
+        place = inputs.variables.path("holdfast_snapshot_file") or place
+    reason = ephemeral.ci_loss_reason(place)
+    if not reason or inputs.variables.flag("holdfast_allow_ephemeral"):
+        return ""
+    return f"{reason}. Set holdfast_snapshot_dir to a directory that outlasts the job, and list it in those paths"
 
 
 def _check_same_build(inputs: RunInputs, hosts: list[str], change: VersionChange) -> None:

@@ -105,12 +105,14 @@ SETTINGS = {
     ),
     "holdfast_allow_ephemeral": Setting(
         "bool",
-        "Allow an AWX job to write snapshots, certificates and the keys of a new throw-away cluster to a path that "
-        "ends with the job.",
+        "Allow an AWX or CI job to write snapshots, certificates and the keys of a new throw-away cluster to a path "
+        "that ends with the job.",
         default="false",
     ),
     "holdfast_persistent_paths": Setting(
-        "list", "Directories that [outlast an AWX job](reference/checks.md), although they are not detected as mounts."
+        "list",
+        "Directories that outlast a job. [In CI](start/ci.md#what-a-job-does-not-do), new keys and the rollback "
+        "snapshot go only there. An [AWX job](reference/checks.md) needs it for those that are not detected as mounts.",
     ),
     "holdfast_adopt_home": Setting(
         "bool",

@@ -258,22 +258,31 @@ def in_clone(tmp_path, monkeypatch):
 
 
 def test_a_ci_job_keeps_no_new_keys_in_its_working_copy(in_clone, tmp_path):
-    assert "inside the working copy of a CI job" in validation.first_error(in_clone("rekey"))
-    assert "working copy" in validation.first_error(in_clone("build", holdfast_seal={"static": {}}))
-    assert "working copy" in FileKeyStore(f"{tmp_path}/clone/init.json").obstacle()
+    assert "by a CI job" in validation.first_error(in_clone("rekey"))
+    assert "by a CI job" in validation.first_error(in_clone("build", holdfast_seal={"static": {}}))
+    assert "by a CI job" in FileKeyStore(f"{tmp_path}/clone/init.json").obstacle()
     assert FileKeyStore(f"{tmp_path}/clone/init.json", allow_ephemeral=True).obstacle() == ""
-    with pytest.raises(RaftError, match="working copy"):
+    with pytest.raises(RaftError, match="by a CI job"):
         jobs.check_planned_keys(in_clone("build"), {"initialized": True, "certificates_due": True, "pki": {"path": ""}})
     with pytest.raises(RaftError, match=r"has generated .* of this CI job"):
         jobs.check_generated(in_clone("build"), servers(), [f"{tmp_path}/clone/password"])
     assert ephemeral.loss_error(f"{tmp_path}/clone/home/snapshots") == ""
 
 
-def test_a_ci_job_keeps_keys_elsewhere_unless_its_runner_is_disposable(in_clone, tmp_path):
-    inputs = in_clone("rekey", holdfast_home=str(tmp_path / "lasting"))
-    assert validation.first_error(inputs) == ""
-    os.environ["RUNNER_ENVIRONMENT"] = "github-hosted"
-    assert "inside the runner of a CI job" in validation.first_error(inputs)
+@pytest.mark.parametrize("runner", [{}, {"RUNNER_ENVIRONMENT": "self-hosted"}, {"JENKINS_URL": "https://ci.example"}])
+def test_a_ci_job_keeps_keys_only_in_the_persistent_paths(in_clone, tmp_path, runner):
+    os.environ.update(runner)
+    (tmp_path / "lasting").mkdir()
+    (tmp_path / "lasting" / "link").symlink_to(tmp_path / "clone")
+    export_persistent_paths(RunVariables({"holdfast_persistent_paths": [str(tmp_path / "lasting")]}))
+    for home in ("elsewhere", "lasting-not", "lasting/link"):
+        assert "by a CI job" in validation.first_error(in_clone("rekey", holdfast_home=str(tmp_path / home)))
+    assert validation.first_error(in_clone("rekey", holdfast_home=str(tmp_path / "lasting/home"))) == ""
+
+
+@pytest.mark.parametrize("playbook", ["status", "unseal", "seal", "snapshot", "build", "rolling_restart"])
+def test_a_ci_job_that_makes_no_keys_needs_no_persistent_path(in_clone, playbook):
+    assert validation.first_error(in_clone(playbook)) == ""
 
 
 @pytest.mark.parametrize(

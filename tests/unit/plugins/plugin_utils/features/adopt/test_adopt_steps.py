@@ -478,3 +478,11 @@ def test_a_token_that_may_not_read_the_members_gets_the_advice_about_policies():
     with pytest.raises(RaftError) as raised:
         planned(answers={"raft_info": info})
     assert DENIED in raised.value.symptoms
+
+
+@pytest.mark.parametrize("check_mode", [False, True])
+def test_a_ci_job_adopts_no_server_with_a_snapshot_that_it_may_lose(monkeypatch, check_mode):
+    monkeypatch.setenv("CI", "true")
+    plan = planned(holdfast_allow_ephemeral=False)
+    with pytest.raises(RaftError, match="outside holdfast_persistent_paths"):
+        step("adopt", "report_rollback_snapshot")(run_inputs("adopt", check_mode=check_mode), Servers(), plan)

@@ -8,6 +8,7 @@ import pathlib
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import version_change
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import installed
@@ -143,6 +144,26 @@ def test_a_cluster_that_serves_gets_no_new_version_without_a_snapshot(preflight,
 def test_no_snapshot_goes_into_an_installed_collection(monkeypatch):
     monkeypatch.setattr(installed, "write_error", lambda *_arguments: "inside")
     assert "Set holdfast_snapshot_dir" in planned()["rollback_snapshot"]["obstacle"]
+
+
+@pytest.mark.parametrize("playbook", ["build", "upgrade", "rolling_restart"])
+def test_a_ci_job_changes_the_version_only_with_a_snapshot_in_a_persistent_path(monkeypatch, tmp_path, playbook):
+    monkeypatch.setenv("CI", "true")
+    variables = {"holdfast_snapshot_dir": str(tmp_path)}
+    plan = planned(playbook, **variables)
+    assert plan["saving_first"]
+    with pytest.raises(RaftError, match="outside holdfast_persistent_paths"):
+        step(playbook, "report_rollback_snapshot")(run_inputs(playbook), None, plan)
+    assert "rollback_snapshot" not in planned(playbook, hosts=dict.fromkeys(ALL, host(NEW, NEW)), **variables)
+
+    monkeypatch.setenv(ephemeral.PERSISTENT, str(tmp_path))
+    assert not planned(playbook, **variables).get("rollback_snapshot", {}).get("obstacle")
+
+
+def test_a_ci_job_repairs_a_cluster_without_a_leader(monkeypatch):
+    monkeypatch.setenv("CI", "true")
+    plan = planned(hosts=dict.fromkeys(ALL, host(running=False)), preflight={"has_leader": False, "restarting": []})
+    assert step("build", "report_rollback_snapshot")(run_inputs(), None, plan)["warnings"]
 
 
 def test_only_holdfast_has_policies_that_an_upgrade_widens():
