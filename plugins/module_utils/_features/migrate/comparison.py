@@ -91,6 +91,12 @@ def difference(kind: str, name: str, problem: str) -> dict[str, str]:
     return {"kind": kind, "name": name, "problem": problem}
 
 
+def _has_new_name(field: str, old: Item, new: Item) -> bool:
+    """Return whether one side has a field such as `period`, and the other has that value as `token_period`."""
+    with_field, without_field = (old, new) if field in old.fields else (new, old)
+    return same(with_field.fields[field], without_field.fields.get(f"token_{field}"))
+
+
 class Comparison:
     """The result of comparing two inventories at the time `now`.
 
@@ -208,6 +214,8 @@ class Comparison:
             if is_in_both and field == "expire_time" and old.name == self._own_token:
                 continue
             if not is_in_both and self._has_expired(old, field):
+                continue
+            if not is_in_both and _has_new_name(field, old, new):
                 continue
             if field.startswith(CAPABILITIES):
                 policy_path = POLICIES + field[len(CAPABILITIES) :]

@@ -25,6 +25,8 @@ HASHER, NOW = Hasher("key"), 1000
 TOKEN = Item("token", "acc", {"policies": "1"}, owner="auth/github/login")
 USER = Item("user", "auth/userpass/users/bob", {})
 SECRET = Item("secret", "kv/a", {"value of version 1": "1"})
+PERIODIC = Item("token role", "auth/token/roles/nomad", {"token_period": "72"})
+WITH_OLD_NAME = PERIODIC._replace(fields={"period": "72", "token_period": "72"})
 
 
 def left(name: str, accepted: bool = True) -> dict[str, t.Any]:
@@ -58,6 +60,10 @@ def left(name: str, accepted: bool = True) -> dict[str, t.Any]:
         (USER._replace(fields={"alias_metadata": "1"}), USER, {}, False),
         (USER._replace(fields={"alias_metadata": "1"}), USER, {"accepted": [f"{USER.name}:alias_metadata"]}, True),
         (USER._replace(fields={"token_bound_cidrs": "1"}), USER, {}, False),
+        (WITH_OLD_NAME, PERIODIC, {}, True),
+        (PERIODIC, WITH_OLD_NAME, {}, True),
+        (WITH_OLD_NAME._replace(fields={"period": "1", "token_period": "72"}), PERIODIC, {}, False),
+        (WITH_OLD_NAME, PERIODIC._replace(fields={}), {}, False),
         (Item("policy", "sys/policies/acl/default", {"text": "1"}), None, {"replaced_policies": ["default"]}, False),
     ],
 )
