@@ -12,7 +12,7 @@ short_description: Internal. List the plugins that a cluster's mounts need
 description:
   - Internal. The playbooks use it before they start another version.
   - It reads the secrets engines, auth methods and database connections of all namespaces, and warns of those that the
-    token may not read.
+    token may not read. It also warns of the auth methods in which holdfast will stop ignoring the case of names.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -39,7 +39,7 @@ mounts:
   elements: dict
   sample: [{path: auth/staff/, kind: auth, name: ldap, version: "", sha256: ""}]
 notes:
-  description: The warnings about mounts that are not listed.
+  description: The warnings about mounts.
   returned: success
   type: list
   elements: str
@@ -49,9 +49,11 @@ notes:
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import RaftError
+from ..module_utils._base.products import HOLDFAST
 from ..module_utils._base.text import shortened
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster.lists import Lists
+from ..module_utils._cluster.session import read_node
 from ..module_utils._features.upgrade.mounts import MountSurvey
 
 MAX_NAMES = 10
@@ -74,10 +76,16 @@ def read(module: AnsibleModule) -> tuple[list[dict[str, str]], list[str]]:
     if survey.unchecked:
         notes.append(
             f"{UNCHECKED} these were not read: {shortened(survey.unchecked, MAX_NAMES)}. Run the playbook policies, "
-            "and give the token holdfast-upgrade. Namespaces and database connections need a policy of your own"
+            "and give the token holdfast-upgrade. Database connections need a policy of your own"
         )
     if survey.dead:
         notes.append(f"These mounts serve nothing already, and were not checked: {shortened(survey.dead, MAX_NAMES)}")
+    if survey.caseless and read_node(leader).product == HOLDFAST.name:
+        notes.append(
+            f"These mounts ignore the case of names: {', '.join(survey.caseless)}. From holdfast 0.11.0 on, a login "
+            "must spell its name and its groups as their aliases do. If a provider varies the case, run this after the "
+            "upgrade: holdfast auth tune -case-sensitive-alias=false PATH"
+        )
     return [mount._asdict() for mount in survey.mounts], notes
 
 

@@ -14,6 +14,8 @@ from ..._cluster import plugin_catalog
 from ..._cluster.plugin_catalog import Json
 
 ListCheck = t.Callable[[str, t.Sized], None]
+# The auth methods whose names another service chooses. holdfast lists case_sensitive_alias for them if it enforces it.
+EXTERNAL_NAMES = ("cert", "jwt", "kubernetes", "oidc")
 
 
 class Mount(t.NamedTuple):
@@ -35,6 +37,7 @@ class MountSurvey:
     `check_list` raises an error if the names in a folder may be incomplete. A root token needs none.
 
     `unchecked` names what a missing permission or a namespace's own seal hides. Any other error is raised.
+    `caseless` names the mounts of the types EXTERNAL_NAMES that do not list case_sensitive_alias.
     """
 
     def __init__(self, get: t.Callable[[str], Json], check_list: ListCheck | None = None) -> None:
@@ -43,6 +46,7 @@ class MountSurvey:
         self.mounts: list[Mount] = []
         self.dead: list[str] = []
         self.unchecked: list[str] = []
+        self.caseless: list[str] = []
         self._catalog: Json = {}
 
     def take(self) -> None:
@@ -55,6 +59,8 @@ class MountSurvey:
             self._mount(prefix + path, "secret", mount)
         for path, mount in self._read(f"{prefix}sys/auth").items():
             self._mount(f"{prefix}auth/{path}", "auth", mount)
+            if mount["type"] in EXTERNAL_NAMES and "case_sensitive_alias" not in (mount.get("config") or {}):
+                self.caseless.append(f"{prefix}auth/{path}")
         for child in self._keys(f"{prefix}sys/namespaces"):
             try:
                 self._namespace(prefix + child)

@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import isolation as sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
+from ansible_collections.holdfast.raft.plugins.modules import mount_info
 
 LDAP = Mount("staff", "auth", "ldap")
 PINNED = LDAP._replace(version="v1.0.0")
@@ -79,6 +80,26 @@ def test_the_survey_lists_the_mounts_that_must_survive(changes, paths, unchecked
 def test_any_other_error_fails_the_survey(path):
     with pytest.raises(ApiError):
         take_survey({path: ApiError("", 500, "")})
+
+
+@pytest.mark.parametrize(
+    ("product", "mount", "is_named"),
+    [
+        ("holdfast", {"type": "jwt", "config": {}}, True),
+        ("holdfast", {"type": "jwt", "config": {"case_sensitive_alias": True}}, False),
+        ("holdfast", {"type": "jwt", "config": {"case_sensitive_alias": False}}, False),
+        ("holdfast", {"type": "userpass", "config": {}}, False),
+        ("OpenBao", {"type": "jwt", "config": {}}, False),
+    ],
+)
+def test_a_mount_in_which_holdfast_will_stop_ignoring_case_is_named(product, mount, is_named, monkeypatch):
+    leader = mock.Mock()
+    leader.get = lambda path: mock.Mock(data={"ci/": mount} if path == "sys/auth" else {})
+    monkeypatch.setattr(mount_info.module_base, "cluster_of", lambda _module: mock.Mock(leader=lambda: leader))
+    monkeypatch.setattr(mount_info, "Lists", mock.Mock())
+    monkeypatch.setattr(mount_info, "read_node", lambda _leader: mock.Mock(product=product))
+    _mounts, notes = mount_info.read(mock.Mock())
+    assert ["auth/ci/" in note for note in notes] == ([True] if is_named else [])
 
 
 def mounted(version, built_in=False):
