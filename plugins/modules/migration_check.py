@@ -35,7 +35,7 @@ options:
     choices: [holdfast, openbao, vault]
   to_version:
     description: The version of the new cluster. The default is the old cluster's within one product, and otherwise
-      OpenBao 2.6 or any Vault from 1.19 to 2.0.1.
+      any OpenBao from 2.6.6 to 2.7.4, or any Vault from 1.19 to 2.0.1.
     type: str
     version_added: 0.5.0
   leave_behind:

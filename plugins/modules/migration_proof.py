@@ -120,7 +120,8 @@ differences:
   elements: dict
   sample: [{kind: secret, name: kv/app/db, problem: differs in value of version 2}]
 known_secrets:
-  description: The number of KV secrets, and the names of unusually large ones, for M(holdfast.raft.migration_check).
+  description: The number of KV secrets, and the names of those that some versions cannot store again, for
+    M(holdfast.raft.migration_check).
   returned: when O(state=recorded)
   type: dict
   sample: {count: 120, large: [kv/app/hosts]}

@@ -11,8 +11,8 @@ module: version_check
 short_description: Internal. Private. Find the objects that another version treats differently
 description:
   - Internal. Its options and results are private, and may change in any version.
-  - It fails if a policy or role would stop working or grant more. It warns of other differences, and of what the token
-    may not read. It reads no secrets.
+  - It fails if a policy or role would stop working or grant more. It also fails if it cannot read such objects. It
+    warns of other differences, and reads no secrets.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -33,7 +33,7 @@ options:
     type: bool
     default: false
   accepts_possible:
-    description: Only warn of the differences that depend on what clients send.
+    description: Only warn of the differences that depend on what clients send, and of objects that cannot be read.
     type: bool
     default: false
 """

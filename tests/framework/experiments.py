@@ -3,7 +3,10 @@
 
 from __future__ import annotations
 
+import contextlib
+import http.server
 import json
+import threading
 import time
 import typing as t
 
@@ -13,6 +16,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from framework.single_server import Api
+from framework.waiting import until
 
 Results = t.Iterator[tuple[str, object]]  # The name of each experiment, and what the server has done.
 PEM = serialization.Encoding.PEM
@@ -20,6 +24,7 @@ KEY = ec.generate_private_key(ec.SECP256R1())
 PUBLIC_KEY = KEY.public_key().public_bytes(PEM, serialization.PublicFormat.SubjectPublicKeyInfo).decode()
 SSH_KEY = KEY.public_key().public_bytes(serialization.Encoding.OpenSSH, serialization.PublicFormat.OpenSSH).decode()
 TEAM = "{{identity.entity.metadata.team}}"
+HOSTS = {"allowed_domains": f"{TEAM}.example", "allowed_domains_template": True}
 ELSEWHERE = ["192.0.2.0/24"]
 
 
@@ -70,6 +75,10 @@ def parameters(server: Api) -> Results:
         "allowed list": ('allowed_parameters = {token_policies = [["a", "b"]]}', {"token_policies": ["a", "b"]}),
         "allowed empty list": ('allowed_parameters = {token_policies = ["a"]}', {"token_policies": []}),
         "allowed glob": ('allowed_parameters = {token_policies = ["a*"]}', {"token_policies": "ab"}),
+        "allowed duration": ('allowed_parameters = {token_ttl = ["1h"]}', {"token_ttl": "1h"}),
+        "denied text": ('denied_parameters = {token_policies = ["a"]}', {"token_policies": "a"}),
+        "denied old name": ("denied_parameters = {policies = []}", {"policies": "a"}),
+        "required old name": ('required_parameters = ["policies"]', {"policies": "a"}),
         "allowed name": ("allowed_parameters = {token_policies = []}", {"token_ttl": 60}),
         "required parameter": ('required_parameters = ["token_ttl"]', {"token_policies": "a"}),
         "minimum wrapping": ('min_wrapping_ttl = "1m"', {"token_ttl": 60}),
@@ -103,6 +112,10 @@ def paths(server: Api) -> Results:
         yield f"capitals in {folder}", works(client, f"{folder}/Admins", "GET")
         yield f"final slash in {folder}", works(client, f"{folder}/admins/", "GET")
         yield f"granted capitals in {folder}", works(user(server, rule(f"{folder}/Admins")), f"{folder}/Admins", "GET")
+    password = "auth/userpass/users/Admins/password"
+    yield "granted capitals for a password", works(user(server, rule(password)), password, password="password")
+    client = user(server, rule("sys/mounts/kv/", capabilities="read"))
+    yield "granted final slash", works(client, "sys/mounts/kv/", "GET")
     server.call("kv/team/private/a", a="1")
     policies = {
         "list below a denied glob": rule("kv/*") + deny("kv/team/private/*"),
@@ -123,6 +136,27 @@ def paths(server: Api) -> Results:
         yield name, works(user(server, policy), "kv/team/private/", "LIST")
     yield "repeated attribute", works(server, "sys/policies/acl/twice", policy=rule("a", 'capabilities = ["list"]'))
     yield "old lease path", works(server, "sys/revoke-prefix/auth/userpass")
+
+
+def control_groups(server: Api) -> Results:
+    names = ["first", "second"]
+    for name in names:
+        factor = f'controlled_capabilities = ["read"]\nidentity {{\ngroup_names = ["{name}"]\napprovals = 1\n}}'
+        group = f'control_group = {{\nttl = "1h"\nfactor "{name}" {{\n{factor}\n}}\n}}'
+        server.request("POST", f"sys/policies/acl/{name}", {"policy": rule("kv/a", group)})  # Some servers reject it.
+    token = server.call("auth/token/create", policies=names)["auth"]["client_token"]
+    yield "two control groups", works(Api(server.url, token), "auth/token/lookup-self", "GET")
+
+
+def secrets(server: Api) -> Results:
+    server.request("POST", "kv/backup", {"path": "/srv/backups"}).raise_for_status()
+    yield "key named path", server.read("kv/backup") == {"path": "/srv/backups"}
+    server.call("sys/mounts/versioned", type="kv", options={"version": "2"})
+    until(lambda: works(server, "versioned/config", max_versions=5))
+    server.call("versioned/metadata/a", max_versions=2)
+    for number in range(4):
+        server.call("versioned/data/a", data={"a": number})
+    yield "versions beyond the secret's limit", server.read("versioned/data/a?version=1") is not None
 
 
 def templates(server: Api) -> Results:
@@ -147,6 +181,12 @@ def templates(server: Api) -> Results:
     for name, value in {"comma": "a,b", "star": "*"}.items():
         client = user(server, rule("ssh/*"), value)
         yield f"{name} in a user", works(client, "ssh/sign/team", public_key=SSH_KEY, valid_principals="b")
+    users = {"allowed_users": "*", "default_user": TEAM, "default_user_template": True}
+    server.call("ssh/roles/team", key_type="ca", allow_user_certificates=True, **users)
+    yield "comma in a default user", works(user(server, rule("ssh/*"), "a,b"), "ssh/sign/team", public_key=SSH_KEY)
+    server.call("ssh/roles/team", key_type="ca", allow_host_certificates=True, allow_bare_domains=True, **HOSTS)
+    host = {"public_key": SSH_KEY, "cert_type": "host", "valid_principals": "*.example"}
+    yield "star in a host", works(user(server, rule("ssh/*"), "*"), "ssh/sign/team", **host)
 
 
 def _issued(server: Api, path: str, **body: object) -> x509.Certificate | None:
@@ -189,6 +229,8 @@ def certificates(server: Api) -> Results:
     yield "verbatim CA", bool(certificate) and any(getattr(item.value, "ca", False) for item in certificate.extensions)
     server.request("POST", "pki/roles/r", {**role, "generate_lease": True})  # holdfast refuses it.
     yield "certificate with a lease", bool(server.call("pki/issue/r", common_name="a.example")["lease_id"])
+    server.call("pki/roles/dot", **{**role, "allowed_domains": ["example."]})
+    yield "final dot", _issued(server, "issue/dot", common_name="a.example.") is not None
     server.call("pki/roles/r", **{**role, "key_type": "any"})
     yield "chosen key type", _issued(server, "issue/r", key_type="ed25519") is not None
     server.call("ssh/roles/r", key_type="ca", allow_user_certificates=True, allowed_users="a", max_ttl="1h")
@@ -258,6 +300,82 @@ def logins(server: Api) -> Results:
     yield "disallowed capitals", works(server, "auth/token/create/limited", policies=["A"])
 
 
+def _entity_of(server: Api, mount: str, name: str) -> str:
+    """Log in with a JWT for the subject `name`, and return the entity's ID, or "" if the login is refused."""
+    claims = {"sub": name, "aud": "a", "iat": int(time.time()), "exp": int(time.time()) + 600}
+    body = {"role": "r", "jwt": jwt.encode(claims, jwt.Key.load(KEY, "ES256"))}
+    response = server.request("POST", f"auth/{mount}/login", body)
+    return response.json()["auth"]["entity_id"] if response.ok else ""
+
+
+def aliases(server: Api) -> Results:
+    for mount, config in {"plain": {}, "sensitive": {"case_sensitive_alias": True}}.items():
+        server.call(f"sys/auth/{mount}", type="jwt", config=config)
+        server.call(f"auth/{mount}/config", jwt_validation_pubkeys=[PUBLIC_KEY])
+        server.call(f"auth/{mount}/role/r", role_type="jwt", user_claim="sub", bound_audiences=["a"])
+        first = _entity_of(server, mount, "main")
+        second = _entity_of(server, mount, "Main")
+        assert first
+        yield f"shared entity at a {mount} mount", first == second
+    yield "own entity for a second spelling", second not in ("", first)
+
+
+class _Reviews(http.server.BaseHTTPRequestHandler):
+    """The API of Kubernetes, as far as it confirms the account shop/web."""
+
+    def do_POST(self) -> None:
+        self.rfile.read(int(self.headers["Content-Length"]))
+        account = {"username": "system:serviceaccount:shop:web", "uid": "1"}
+        body = json.dumps({"status": {"authenticated": True, "user": account, "audiences": ["vault"]}}).encode()
+        self.send_response(201)
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_arguments: object) -> None:
+        pass
+
+
+@contextlib.contextmanager
+def kubernetes_api() -> t.Iterator[str]:
+    """Run a stand-in for the API of Kubernetes on loopback, and give its URL."""
+    with http.server.HTTPServer(("127.0.0.1", 0), _Reviews) as api:
+        threading.Thread(target=api.serve_forever, daemon=True).start()
+        try:
+            yield f"http://127.0.0.1:{api.server_port}"
+        finally:
+            api.shutdown()
+
+
+def pod(server: Api, api_url: str) -> Api:
+    """Enable the Kubernetes auth method, and return a client that has logged in there."""
+    server.call("sys/auth/kubernetes", type="kubernetes")
+    authority = server.read("pki/cert/ca")["certificate"]
+    config = {"kubernetes_host": api_url, "kubernetes_ca_cert": authority, "disable_local_ca_jwt": True}
+    server.call("auth/kubernetes/config", **config)
+    role = {"bound_service_account_names": ["web"], "bound_service_account_namespaces": ["shop"], "audience": "vault"}
+    server.call("auth/kubernetes/role/web", **role)
+    claims = {
+        "sub": "system:serviceaccount:shop:web",
+        "aud": ["vault"],
+        "iat": int(time.time()),
+        "exp": int(time.time()) + 3600,
+        "kubernetes.io": {"namespace": "shop", "serviceaccount": {"name": "web", "uid": "1"}},
+    }
+    token = jwt.encode(claims, jwt.Key.load(KEY, "ES256"))
+    return Api(server.url, server.call("auth/kubernetes/login", role="web", jwt=token)["auth"]["client_token"])
+
+
+def clients(server: Api) -> Results:
+    with kubernetes_api() as api_url:
+        client = pod(server, api_url)
+        client.call("auth/token/renew-self")
+    yield "renewal without the account", works(client, "auth/token/renew-self")
+    public_client = {"client_type": "public", "client_credentials": True}
+    response = server.request("POST", "identity/oidc/client/public", public_client)
+    yield "public client with credentials", response.ok or response.status_code == 404  # holdfast is no provider.
+
+
 def limits(server: Api) -> Results:
     yield "many strings", works(server, "kv/large", **{f"k{number}": "a" for number in range(600)})
     yield "long list", works(server, "kv/large", a=[1] * 11000)
@@ -269,5 +387,8 @@ def limits(server: Api) -> Results:
 def run(server: Api) -> dict[str, object]:
     """Run all experiments on an empty server, and return their results by name."""
     prepare(server)
-    groups = (parameters, paths, templates, certificates, transit, logins, limits)
+    groups = (
+        *(parameters, paths, control_groups, secrets, templates),
+        *(certificates, transit, logins, aliases, clients, limits),
+    )
     return {name: result for group in groups for name, result in group(server)}

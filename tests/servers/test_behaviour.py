@@ -10,7 +10,6 @@ import re
 
 import pytest
 from framework import experiments, policy_texts
-from framework.products import LIVE
 from framework.single_server import HOLDFAST, Api, SingleServer
 from test_migration_proof import product
 
@@ -22,7 +21,9 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.re
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client, Settings
 from tools import live_server
 
+PROGRAMS = {name: os.environ[name] for name in ("BAO_BIN", "BAO_BIN_OLDER") if os.environ.get(name)}
 # The experiments in which a row's releases differ from holdfast. In all other experiments, every server must agree.
+# If two rows of a server have the same experiment, the second undoes the first.
 PROOFS = {
     rows.PARAMETER_LISTS: ("denied item", "denied item in text", "allowed item"),
     rows.PARAMETER_VALUES: ("denied capitals", "denied capitals in policies", "denied duration", "denied number"),
@@ -34,11 +35,24 @@ PROOFS = {
         "capitals in auth/approle/role",
         "capitals in auth/userpass/users",
     ),
-    rows.RULE_IN_CAPITALS: (
-        "granted capitals in sys/policies/acl",
-        "granted capitals in auth/approle/role",
-        "granted capitals in auth/userpass/users",
+    rows.RULE_IN_CAPITALS: ("granted capitals in sys/policies/acl", "granted capitals in auth/userpass/users"),
+    rows.APPROLE_IN_CAPITALS: ("granted capitals in auth/approle/role",),
+    rows.PASSWORD_IN_CAPITALS: ("granted capitals for a password",),
+    rows.FINAL_SLASH: ("granted final slash", "final slash in sys/policies/acl"),
+    rows.CONTROL_GROUPS: ("two control groups",),
+    rows.PARAMETER_FORMS: (
+        *("allowed duration", "allowed glob", "required old name"),
+        *("denied text", "denied old name", "denied alias", "denied number"),
     ),
+    rows.ALIAS_CASE: ("shared entity at a plain mount",),
+    rows.ALIAS_SETTING: ("shared entity at a sensitive mount",),
+    rows.VERSION_LIMIT: ("versions beyond the secret's limit",),
+    rows.KEY_NAMED_PATH: ("key named path",),
+    rows.KUBERNETES_RENEWAL: ("renewal without the account",),
+    rows.PUBLIC_CLIENTS: ("public client with credentials",),
+    rows.FINAL_DOT: ("final dot",),
+    rows.SSH_WILDCARDS: ("star in a host",),
+    rows.SSH_DEFAULT_USER: ("comma in a default user",),
     rows.LIST_RULES: (
         "list below a denied glob",
         "list below a read-only glob",
@@ -83,24 +97,28 @@ def usual(tmp_path_factory: pytest.TempPathFactory) -> dict[str, object]:
 
 
 @pytest.mark.gate
-@pytest.mark.parametrize("release", [*(["BAO_BIN"] if LIVE else []), "1.19.0", live_server.OLDER, live_server.VERSION])
+@pytest.mark.parametrize("release", [*PROGRAMS, "1.19.0", live_server.OLDER, live_server.VERSION])
 def test_a_server_behaves_as_the_table_says(release: str, usual: dict[str, object], tmp_path: pathlib.Path) -> None:
-    program = LIVE if release == "BAO_BIN" else live_server.vault(release)
+    program = PROGRAMS.get(release) or live_server.vault(release)
     if not program:
         pytest.skip(live_server.NONE)
     server, results = results_of(program, tmp_path)
     deviations = {row for row in rows.TABLE if row.deviates(server) == {True}}
     expected = dict(usual)
     for row in deviations:
-        expected.update({name: not usual[name] for name in PROOFS.get(row, ())})
+        expected.update({name: not expected[name] for name in PROOFS.get(row, ())})
     # These depend on several rows.
     for name in ("slash", "star", "plus"):
         expected[f"{name} value denies"] = expected[f"{name} value grants"] or rows.TEMPLATE_ERRORS in deviations
     expected["allowed empty list"] = rows.PARAMETER_LISTS not in deviations
+    has_own_entity = rows.SECOND_SPELLING in deviations and rows.ALIAS_SETTING not in deviations
+    expected["own entity for a second spelling"] = has_own_entity
     expected["400 levels"] = rows.MANY_ENTRIES not in deviations
     # No stored data shows who depends on these. docs/compatibility.md names them.
     expected["long string"] = rows.MANY_ENTRIES not in deviations
     expected["own nonce"] = server.product == "openbao"
+    if server.product == "openbao" and b"go1.27" in pathlib.Path(program).read_bytes():
+        expected["final dot"] = False  # The change is in Go, so an own build of 2.6 can have it too.
     assert results == expected
 
 

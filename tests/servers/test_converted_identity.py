@@ -379,7 +379,9 @@ def test_the_report_names_settings_with_which_logins_would_change(tmp_path: path
         "kubernetes-ca": "auth/no-ca/config.",
         "oidc-client-secret": "auth/no-secret/config.",
     }
-    assert report["changed_settings"] == [
+    sensitive = [{"name": f"auth/{mount}/", "field": "case_sensitive_alias"} for mount in settings]
+    assert all(setting in report["changed_settings"] for setting in sensitive)
+    assert [setting for setting in report["changed_settings"] if setting not in sensitive] == [
         {"name": "auth/no-issuer/config", "field": "issuer"},
         {"name": "auth/no-secret/config", "field": "bound_issuer"},
     ]

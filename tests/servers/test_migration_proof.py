@@ -532,6 +532,7 @@ def test_a_converted_cluster(direction: str, tmp_path: pathlib.Path) -> None:
             "json",
         ]
         command += ["--leave-behind=ssh/"] * ("holdfast" not in direction)  # Vault cannot read OpenBao's CA.
+        command += ["--leave-behind=alias-case"] * (direction == "holdfast-vault")
         done = subprocess.run(command, input=keys, capture_output=True, text=True, check=False, timeout=120)
         assert not done.returncode, done.stderr
         restore(new, old, after.read_bytes())

@@ -119,7 +119,7 @@ def convert(
     if out is None and not dry_run:
         raise click.UsageError("name the file OUT, or use --dry-run")
     if to_version and not re.match(r"v?[0-9]{1,9}\.[0-9]", to_version):
-        raise click.UsageError("--to-version must be a version such as 2.6.2")
+        raise click.UsageError("--to-version must be a version such as 2.7.4")
     place = None if out is None or dry_run else Path(os.path.realpath(out))
     with open_snapshot(file) as archive:
         if place is not None and place.exists() and (not place.is_file() or place.samefile(file)):

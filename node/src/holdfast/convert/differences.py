@@ -6,7 +6,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from holdfast.convert.behaviour import objects, rows
-from holdfast.convert.behaviour.model import Difference, Outcome, Store
+from holdfast.convert.behaviour.model import Difference, Outcome, Store, beyond_table
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.framework.records import Record
@@ -59,3 +59,4 @@ def report(move: Move) -> None:
             move.report.left_behind[row.name] = f"{earlier_text} {text}".lstrip()
         else:
             move.report.notes.append(text)
+    move.report.notes += beyond_table(*move.servers)

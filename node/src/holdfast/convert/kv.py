@@ -181,6 +181,7 @@ def _write_foreign(move: Move, mount: MountEntry) -> None:
     if mount.data + "config" in stores.old:
         config = Config.from_bytes(stores.take(mount.data + "config"))
         metadata_cas = config.metadata_cas_required
+        differences.check(move, mount.prefix, {rows.VERSION_LIMIT: config.max_versions})
         delay = _time_field(3, round(config.delete_version_after * SECOND))
         encoded = number(1, config.max_versions) + number(2, config.cas_required) + delay + number(400, metadata_cas)
         stores.put(base + "config", encoded)

@@ -270,8 +270,7 @@ def convert(move: Move) -> None:
             mount.config["token_type"] = "default-service"  # noqa: S105
         if move.inward:
             _drop_unknown_settings(move, mount)
-        elif move.outward and mount.is_case_sensitive:  # The other products ignore case by default.
-            mount.config[CASE_SENSITIVE_ALIAS] = True
+        _check_alias_case(move, mount)
         differences.check(move, mount.prefix, {rows.BATCH_TOKENS: "batch" in mount.config.get("token_type", "")})
         differences.check_roles(move, mount)
         KINDS[mount.table, mount.type].convert(move, mount)
@@ -291,6 +290,17 @@ def convert(move: Move) -> None:
         else:
             for stored in entries:
                 move.stores.put_record(f"{key}/{stored['uuid']}", stored)
+
+
+def _check_alias_case(move: Move, mount: MountEntry) -> None:
+    """Report a mount whose matching of names changes, and keep holdfast's default where the target can."""
+    setting = mount.config.get(CASE_SENSITIVE_ALIAS)
+    applies = {
+        rows.ALIAS_CASE: setting is None and mount.is_case_sensitive_by_default,
+        rows.ALIAS_SETTING: setting,
+        rows.SECOND_SPELLING: setting and move.inward,
+    }
+    differences.check(move, mount.prefix, applies, mount.config)
 
 
 def _drop_unknown_settings(move: Move, mount: MountEntry) -> None:

@@ -17,7 +17,7 @@ from holdfast.auth.token.entry import WRAPPING, TokenEntry
 from holdfast.auth.token.records import ACCESSOR_PREFIX, ID_PREFIX, PARENT_PREFIX, SALT_KEY, salted_id
 from holdfast.auth.token.signed import SIGNING_KEY, token_id
 from holdfast.convert import differences, foreign_tokens
-from holdfast.convert.behaviour import rows
+from holdfast.convert.behaviour import objects, rows
 from holdfast.convert.foreign_tokens import LEASE_INDEX, LEASES
 from holdfast.convert.move import Move
 from holdfast.core.mounts.entry import AUTH_PATH
@@ -47,16 +47,26 @@ def convert(move: Move) -> None:
     salt = stores.read(SALT_KEY)
     stores.carry(SALT_KEY)
     if move.outward:
-        _move_out(move, salt)
+        moved = _move_out(move, salt)
     else:
-        for token in _movable(move, list(_read_foreign(move))):
+        moved = _movable(move, list(_read_foreign(move)))
+        for token in moved:
             if move.inward:
                 _move_in(move, salt, token)
             else:
                 _carry(move, salt, token)
         _convert_leases(move)
+    _check_kubernetes_mounts(move, moved)
     for prefix in (ID_PREFIX, ACCESSOR_PREFIX, PARENT_PREFIX, LONGEST_TTL_PREFIX, move.mounts["cubbyhole/"].data):
         stores.drop_below(prefix)
+
+
+def _check_kubernetes_mounts(move: Move, moved: list[_Token]) -> None:
+    login_paths = {token.entry.path for token in moved}
+    for mount in move.mounts.values():
+        if (mount.table, mount.type) == ("auth", "kubernetes"):
+            has_tokens = any(path.startswith(mount.prefix) for path in login_paths)
+            differences.check(move, mount.prefix, objects.of_kubernetes_mount(has_tokens))
 
 
 def _parents_first(tokens: list[_Token]) -> list[tuple[_Token, _Token | None]]:
@@ -224,14 +234,14 @@ def _check_differences(move: Move, entry: TokenEntry) -> str:
     return differences.check(move, name, applies)
 
 
-def _move_out(move: Move, salt: bytes) -> None:
-    """Move the presented tokens. Each becomes a child of its nearest ancestor that moves, or an orphan."""
+def _move_out(move: Move, salt: bytes) -> list[_Token]:
+    """Move and return the presented tokens. Each becomes a child of its nearest ancestor that moves, or an orphan."""
     stores = move.stores
     report = move.report
     signing_key = stores.read(SIGNING_KEY) if SIGNING_KEY in stores.old else None
     ids = [token_id(token, signing_key) for token in move.presented]
     presented = {salted_id(salt, token): token for token in ids}
-    report.kept_tokens = []
+    moved = []
     # For each token, the ID of the parent for its children, and the earliest expiry of their ancestors that do not
     # move.
     inherited: dict[str, tuple[str, float | None]] = {"": ("", None)}
@@ -259,9 +269,11 @@ def _move_out(move: Move, salt: bytes) -> None:
         new_folder = f"{cubbyholes}{_cubbyhole(move, salt, plain_token, entry)}/"
         for key in stores.unclaimed(old_folder):
             stores.put(new_folder + key.removeprefix(old_folder), stores.take(key))
-        report.kept_tokens.append(entry.accessor)
+        moved.append(token)
+    report.kept_tokens = [token.entry.accessor for token in moved]
     report.moves["tokens"] = len(report.kept_tokens)
     if presented:
         report.notes.append(f"Presented tokens that are not valid in the snapshot: {len(presented)}.")
     if not report.kept_tokens:
         report.notes.append("No token moves. To keep a root token, give it as root_token on standard input.")
+    return moved

@@ -45,7 +45,7 @@ def test_the_versions_decide(row: Difference, source: str, target: str, outcome:
         ({"identity/*": "read list", "identity/group/name/admins": "read update"}, None),
         ({"auth/+/role/app*": "read update", "auth/+/role/app-admin": "read"}, rows.NAME_CASE),
         ({"auth/approle/role/app/secret-id": "update"}, None),
-        ({"auth/approle/role/App/secret-id": "update"}, rows.RULE_IN_CAPITALS),
+        ({"sys/policies/acl/App": "update"}, rows.RULE_IN_CAPITALS),
         ({"sys/revoke/*": "update"}, rows.LEASE_PATHS),
         ({"sys/renew": "update", "sys/leases/renew": "update"}, None),
     ],

@@ -87,14 +87,14 @@ def token_role(**settings: Any) -> Fill:
     return lambda old: old.put(records.ROLE_PREFIX + "r", {"name": "r", **settings})
 
 
-def token(**settings: Any) -> Fill:
+def token(path: str = "auth/token/create", **settings: Any) -> Fill:
     def fill(old: Snapshot) -> None:
         salt, now = old.plain(records.SALT_KEY), time.time()
         entry = TokenEntry(
             accessor="a",
             parent="",
             policies=["root"],
-            path="auth/token/create",
+            path=path,
             display_name="",
             creation_time=now,
             **settings,
@@ -139,6 +139,23 @@ def metadata_cas(old: Snapshot) -> None:
         old.put(data + "u/config", number(400, True))
 
 
+def kubernetes_token(old: Snapshot) -> None:
+    kubernetes()(old)
+    token("auth/m/login")(old)
+
+
+def alias_case(kind: str = "jwt", **config: bool) -> Fill:
+    return lambda old: old.mount("auth/m/", kind, config=dict(config))
+
+
+def version_limit(old: Snapshot) -> None:
+    data = old.mount("m/", "kv", options={"version": "2"}, more={"backend_aware_uuid": "u"})
+    if old.product is HOLDFAST:
+        old.put(data + "config", Config(max_versions=20).to_bytes())
+    else:
+        old.put(data + "u/config", number(1, 20))
+
+
 class Case(NamedTuple):
     """A snapshot's object, and what happens to it in a move into holdfast and in a move out of it."""
 
@@ -166,11 +183,20 @@ CASES = [
     Case("kubernetes-ca", kubernetes(ca_cert=""), CONFIG, "consent", "consent"),
     Case("kubernetes-reviewer", kubernetes(token_reviewer_jwt=""), CONFIG, "consent", ""),
     Case("kubernetes-reviewer", kubernetes(token_reviewer_jwt="", disable_local_ca_jwt=True), CONFIG, "", ""),
+    Case("kubernetes-renewal", kubernetes_token, "auth/m/", "consent", "consent"),
+    Case("kubernetes-renewal", kubernetes_token, "auth/m/", "", "", VAULT),
+    Case("kubernetes-renewal", kubernetes(), "auth/m/", "note", "note"),
     Case("approle-bind-ip", approle(token_strictly_bind_ip=True), ROLE, "store", "drop"),
     Case("bind-ip", jwt(KEYS, token_strictly_bind_ip=True), ROLE, "", ""),
     Case("bind-ip", jwt(KEYS, token_strictly_bind_ip=True), ROLE, "", "drop", VAULT),
     Case("secret-id-networks", approle(["10.0.0.0/8"], secret_id_bound_cidrs=NETWORKS), ROLE, "drop", "consent"),
     Case("secret-id-networks", approle(NETWORKS, secret_id_bound_cidrs=NETWORKS), ROLE, "", ""),
+    Case("alias-case", alias_case(), "auth/m/", "note", "store"),
+    Case("alias-case", alias_case(), "auth/m/", "note", "consent", VAULT),
+    Case("alias-case", alias_case(case_sensitive_alias=True), "auth/m/", "consent", ""),
+    Case("alias-case", alias_case("userpass", case_sensitive_alias=True), "auth/m/", "", "consent", VAULT),
+    Case("alias-case", alias_case(case_sensitive_alias=False), "auth/m/", "", "", VAULT),
+    Case("alias-case", alias_case("userpass"), "auth/m/", "", "", VAULT),
     Case("alias-metadata", alias_metadata, ROLE, "consent", "consent", VAULT),
     Case("alias-metadata", jwt(KEYS, alias_metadata={"team": "a"}), ROLE, "", "", VAULT),
     Case("batch-tokens", approle(token_type=2), ROLE, "note", "note"),
@@ -196,6 +222,11 @@ CASES = [
     Case("respelled-path", policy("sys/mounts/a/", 'required_parameters = ["a"]'), "policy p", "refuse", "refuse"),
     Case("parameter-values", policy("secret/a", 'allowed_parameters = {a = ["1"]}'), POLICY, "consent", "consent"),
     Case("parameter-values", policy("secret/a", "allowed_parameters = {a = []}"), POLICY, "", ""),
+    Case("parameter-forms", policy("secret/a", "allowed_parameters = {a = []}"), POLICY, "consent", "consent"),
+    Case("parameter-forms", policy("secret/a", "allowed_parameters = {a = []}"), POLICY, "", "", VAULT),
+    Case("final-slash", policy("secret/a/", capability="read"), POLICY, "consent", "consent"),
+    Case("final-dot", pki({"role/r": {"allowed_domains_list": ["example."]}}), "m/roles/r", "", "consent"),
+    Case("max-versions", version_limit, "m/", "", "note"),
     Case("denied-wildcards", policy("sys/mounts/*", 'denied_parameters = {a = ["x*y"]}'), "p", "consent", "refuse"),
     Case("denied-wildcards", policy("sys/mounts/*", 'denied_parameters = {a = ["x*"]}'), "p", "", ""),
     Case("pagination-limit", policy("kv1/*", "pagination_limit = 5", "list"), POLICY, "consent", "consent"),
@@ -267,7 +298,7 @@ async def test_a_row_has_its_outcome_in_each_direction(case: Case) -> None:
 
 def test_every_row_has_a_case_and_a_usable_name() -> None:
     tested_below = {"template-values", "repeated-attribute"}
-    found_through_the_api = {"request-limits"}
+    found_through_the_api = {"request-limits", "public-clients", "control-groups", "key-named-path"}
     assert {case.name for case in CASES} == rows.NAMES - tested_below - found_through_the_api
     assert all(re.fullmatch(r"[a-z-]+", name) for name in rows.NAMES)
 
@@ -284,8 +315,15 @@ def test_every_row_has_a_case_and_a_usable_name() -> None:
 async def test_the_version_of_vault_decides(fill: Fill, refusal: str, harmless_version: str, version: str) -> None:
     old = await Snapshot.of(OPENBAO)
     fill(old)
-    assert (await old.convert(VAULT, version=harmless_version))[0].refusals == []
-    assert refusal in (await old.convert(VAULT, version=version))[0].refusals[0]
+    accepted = ["parameter-forms"]  # It depends on the version of OpenBao alone.
+    assert (await old.convert(VAULT, accepted, harmless_version))[0].refusals == []
+    assert refusal in (await old.convert(VAULT, accepted, version))[0].refusals[0]
+
+
+@pytest.mark.parametrize(("version", "note_count"), [("2.7.4", 0), ("2.8.0", 1), ("", 0)])
+async def test_a_target_that_is_newer_than_the_table_gets_one_note(version: str, note_count: int) -> None:
+    report = (await (await Snapshot.of(HOLDFAST)).convert(OPENBAO, version=version))[0]
+    assert (report.refusals, sum("after OpenBao 2.7.4" in note for note in report.notes)) == ([], note_count)
 
 
 async def test_the_roles_of_a_copied_mount_are_checked() -> None:
@@ -325,8 +363,8 @@ async def test_a_setting_that_keeps_the_behaviour_is_stored(
     before = set(old.values)
     fill(old)
     [key] = [key for key in set(old.values) - before if key.endswith(path.split("/", 2)[2])]
-    report, archive = await old.convert(target)
-    assert report.as_dict()["changed_settings"] == [{"name": path, "field": field}]
+    report, archive = await old.convert(target, ["alias-case"])
+    assert [name for changed_path, name in report.changed_settings if changed_path == path] == [field]
     assert (await Snapshot.read(target, archive)).get(key)[field] == value
 
 

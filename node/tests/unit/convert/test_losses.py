@@ -160,7 +160,7 @@ async def test_the_case_sensitivity_of_aliases_is_kept(
 ) -> None:
     old = await Snapshot.of(source)
     old.mount("auth/ci/", "jwt", config={} if setting is None else {"case_sensitive_alias": setting})
-    assert stored_config(await old.converted(target), "ci/") == {"case_sensitive_alias": expected}
+    assert stored_config(await old.converted(target, ["alias-case"]), "ci/") == {"case_sensitive_alias": expected}
 
 
 def stored_config(snapshot: Snapshot, path: str) -> Any:

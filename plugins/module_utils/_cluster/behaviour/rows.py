@@ -14,6 +14,11 @@ from __future__ import annotations
 
 from .model import OPENBAO, VAULT, Difference, Outcome, Releases, Store
 
+# OpenBao made some changes in two series at once.
+_BEFORE_2_6_5_AND_2_7_2 = (Releases("openbao", before="2.6.5"), Releases("openbao", "2.7.0", "2.7.2"))
+_SINCE_2_6_5_AND_2_7_2 = (Releases("openbao", "2.6.5", "2.7.0"), Releases("openbao", since="2.7.2"))
+_SINCE_2_7_4 = (Releases("openbao", since="2.7.4"),)
+
 JWT_ISSUER = Difference(
     "jwt-issuer",
     "a JWT mount with `oidc_discovery_url` and no `bound_issuer`",
@@ -71,6 +76,31 @@ KUBERNETES_REVIEWER = Difference(
     "a server in a pod reviews tokens with the token of that pod",
     outward=Outcome.NONE,
 )
+KUBERNETES_RENEWAL = Difference(
+    "kubernetes-renewal",
+    "a Kubernetes mount that has tokens",
+    "a renewal does not check the service account, so a deleted account keeps its tokens",
+    "a renewal needs the login's JWT to be valid still, and tokens from other releases cannot be renewed, so their "
+    "clients must log in again",
+    releases=(Releases("openbao", "2.6.4", "2.7.0"), Releases("openbao", since="2.7.1")),
+)
+LATER_KUBERNETES_RENEWAL = Difference(
+    KUBERNETES_RENEWAL.name,
+    "a Kubernetes mount that has no tokens yet",
+    KUBERNETES_RENEWAL.usual,
+    KUBERNETES_RENEWAL.deviation,
+    Outcome.NOTE,
+    Outcome.NOTE,
+    KUBERNETES_RENEWAL.releases,
+)
+PUBLIC_CLIENTS = Difference(
+    "public-clients",
+    "a public client of the OIDC provider with `client_credentials`",
+    "the client gets tokens without a secret",
+    "the grant `client_credentials` is refused",
+    Outcome.NONE,  # Only OpenBao has that grant.
+    releases=_SINCE_2_6_5_AND_2_7_2,
+)
 APPROLE_ADDRESS = Difference(
     "approle-bind-ip",
     "an AppRole role with `token_strictly_bind_ip`",
@@ -94,6 +124,30 @@ SECRET_ID_NETWORKS = Difference(
     "it works from the addresses that both allow",
     "a secret ID is rejected if its networks are not within those of its role",
     Outcome.DROP,
+)
+ALIAS_SETTING = Difference(
+    "alias-case",
+    "an auth mount with `case_sensitive_alias=true`",
+    "names that differ in case never share an entity or a group",
+    "that setting has no effect, so such names share their entity and groups",
+    Outcome.NONE,
+    releases=(Releases("openbao", before="2.6.6"), Releases("openbao", "2.7.0", "2.7.3"), VAULT),
+)
+SECOND_SPELLING = Difference(
+    ALIAS_SETTING.name,
+    ALIAS_SETTING.setting,
+    "a login is refused if its name differs only in case from an alias",
+    "such a login gets an entity of its own",
+    outward=Outcome.NONE,
+    releases=(OPENBAO,),
+)
+ALIAS_CASE = Difference(
+    ALIAS_SETTING.name,
+    "a JWT, OIDC, Kubernetes or certificate mount without `case_sensitive_alias`",
+    "a login must spell its name and its groups as their aliases do",
+    "names that differ in case share their entity and groups",
+    Outcome.NOTE,
+    Store("case_sensitive_alias", value=True, lacking=ALIAS_SETTING.releases),
 )
 ALIAS_METADATA = Difference(
     "alias-metadata",
@@ -150,7 +204,7 @@ NAME_CASE = Difference(
     "the rule also applies to that name in capitals",
     "a client avoids the rule by writing that name in capitals",
     Outcome.NOTE,
-    releases=(Releases("openbao", before="2.7"), Releases("vault", before="2.1.2")),
+    releases=(Releases("openbao", before="2.6.3"), Releases("vault", before="2.1.2")),
 )
 IDENTITY_CASE = Difference(
     STRICT_MATCHING.name,
@@ -182,7 +236,35 @@ RULE_IN_CAPITALS = Difference(
     "a policy whose path has the name of a policy, user or login role in capitals",
     "the rule applies to a request with that spelling",
     "the rule never applies, because the request's name is put in lower case",
-    releases=(Releases("openbao", since="2.7"),),
+    releases=(Releases("openbao", since="2.6.3"),),
+)
+APPROLE_IN_CAPITALS = Difference(
+    STRICT_MATCHING.name,
+    "a policy whose path has the name of an AppRole role, a CRL, or a user or group of LDAP or RADIUS in capitals",
+    RULE_IN_CAPITALS.usual,
+    RULE_IN_CAPITALS.deviation,
+    releases=_SINCE_2_6_5_AND_2_7_2,
+)
+PASSWORD_IN_CAPITALS = Difference(
+    STRICT_MATCHING.name,
+    "a policy for the `password` or `policies` of a user whose name is in capitals",
+    RULE_IN_CAPITALS.usual,
+    RULE_IN_CAPITALS.deviation,
+    releases=_SINCE_2_7_4,
+)
+FINAL_SLASH = Difference(
+    "final-slash",
+    "a policy whose path has `//`, or ends in a slash and allows `read` or `delete` without `list`",
+    "the rule applies to a request with that spelling",
+    "the rule does not apply, because a request loses repeated slashes, and its final one unless it is a list",
+    releases=_SINCE_2_7_4,
+)
+CONTROL_GROUPS = Difference(
+    "control-groups",
+    "a policy with `control_group`",
+    "of a token's rules for one path, only the first one's control group can apply",
+    "the control group of any rule for a path applies, and two different ones fail every request of the token",
+    releases=_SINCE_2_7_4,
 )
 LIST_RULES = Difference(
     "list-rules",
@@ -229,7 +311,15 @@ PARAMETER_VALUES = Difference(
     "parameter-values",
     "a policy with values in `allowed_parameters` or `denied_parameters`",
     'a value is compared as the endpoint reads it, so `"1h"` matches `3600`',
-    "a value is compared as it was sent",
+    'the rule\'s value is compared as it is written, so `"1h"` does not match `3600`',
+)
+PARAMETER_FORMS = Difference(
+    "parameter-forms",
+    "a policy with `allowed_parameters`, `denied_parameters` or `required_parameters`",
+    "a rule applies to the name and the value that the client sends",
+    'a request is converted first: `"24h"` becomes a number, a text may become a list, and `policies` becomes '
+    "`token_policies`, so a rule for the form that the client sends stops allowing or denying it",
+    releases=_SINCE_2_7_4,
 )
 PARAMETER_LISTS = Difference(
     PARAMETER_VALUES.name,
@@ -277,7 +367,24 @@ TEMPLATE_ERRORS = Difference(
     "a policy with a template whose value has `/`, `*` or `+` without the setting that allows it",
     "the token's other rules apply",
     "every request of the token fails",
-    releases=(Releases("openbao", since="2.7"),),
+    releases=(Releases("openbao", since="2.6.3"),),
+)
+VERSION_LIMIT = Difference(
+    "max-versions",
+    "a KV mount that sets `max_versions`",
+    "a secret keeps as many versions as the larger of its own `max_versions` and the mount's",
+    "a secret's own `max_versions` wins, so its next write removes all versions beyond a lower one",
+    Outcome.NONE,
+    Outcome.NOTE,
+    (Releases("openbao", since="2.7.3"),),
+)
+KEY_NAMED_PATH = Difference(
+    "key-named-path",
+    "a KV version 1 secret with a key named `path`",
+    "a write stores that key's value",
+    "the next write silently replaces that key's value with the secret's name",
+    Outcome.NONE,
+    releases=_SINCE_2_7_4,
 )
 METADATA_CAS = Difference(
     "metadata-cas",
@@ -327,6 +434,14 @@ ANY_KEY_TYPE = Difference(
     Outcome.NOTE,
     releases=(VAULT,),
 )
+FINAL_DOT = Difference(
+    "final-dot",
+    "a PKI role with a name in `allowed_domains` that ends in a dot",
+    "such a name can be requested",
+    "a name that ends in a dot is refused",
+    Outcome.NONE,
+    releases=(Releases("openbao", since="2.7"),),
+)
 CERTIFICATE_LEASES = Difference(
     "certificate-leases",
     "a PKI role with `generate_lease`",
@@ -354,6 +469,20 @@ SSH_TEMPLATES = Difference(
     "a value with a comma is refused, unless the role allows it",
     "a value with a comma allows further names",
     releases=TEMPLATE_SLASHES.releases,
+)
+SSH_WILDCARDS = Difference(
+    PKI_TEMPLATES.name,
+    SSH_TEMPLATES.setting,
+    "a value with `*` allows nothing, except with OpenBao's `allow_wildcards_in_identity_templates`",
+    "a value with `*` may allow further names",
+    releases=(*_BEFORE_2_6_5_AND_2_7_2, Releases("vault", before="2.0.1")),
+)
+SSH_DEFAULT_USER = Difference(
+    PKI_TEMPLATES.name,
+    "an SSH role with a template in `default_user`",
+    SSH_TEMPLATES.usual,
+    "a value with a comma names several default users",
+    releases=(*_BEFORE_2_6_5_AND_2_7_2, VAULT),
 )
 RSA_PADDING = Difference(
     "rsa-padding",

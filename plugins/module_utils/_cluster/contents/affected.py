@@ -25,8 +25,19 @@ POLICY_TEMPLATES = {
     rows.TEMPLATE_SLASHES: ("/", "allow_slashes_in_identity_templates"),
     rows.TEMPLATE_WILDCARDS: ("*+", "allow_wildcards_in_identity_templates"),
 }
-ROLE_TEMPLATES = {rows.PKI_TEMPLATES: "*", rows.PKI_TEMPLATE_PLUS: "+", rows.SSH_TEMPLATES: ","}
+ROLE_TEMPLATES = {
+    rows.PKI_TEMPLATES: "*",
+    rows.PKI_TEMPLATE_PLUS: "+",
+    rows.SSH_TEMPLATES: ",",
+    rows.SSH_DEFAULT_USER: ",",
+    rows.SSH_WILDCARDS: "*",
+}
+PKI_ROWS = (rows.PKI_TEMPLATES, rows.PKI_TEMPLATE_PLUS, rows.ANY_KEY_TYPE, rows.NOT_BEFORE, rows.FINAL_DOT)
+SSH_ROWS = (rows.SSH_TEMPLATES, rows.SSH_DEFAULT_USER, rows.SSH_WILDCARDS)
+TEMPLATE_ROWS = (*POLICY_TEMPLATES, rows.TEMPLATE_ERRORS)
+POLICY_ROWS = (*acl.ROWS, *TEMPLATE_ROWS, rows.REPEATED_ATTRIBUTE)
 SIZE_LIMITS = (rows.MANY_STRINGS, rows.MANY_ENTRIES, rows.DEEP_VALUES)
+SECRET_ROWS = (*SIZE_LIMITS, rows.KEY_NAMED_PATH)
 
 
 class AffectedObjects(abc.ABC):
@@ -75,7 +86,7 @@ class AffectedObjects(abc.ABC):
             try:
                 parsed = policy_blocks.parse(policy["policy"])
             except RaftError as exc:
-                candidates = [rows.PARAMETER_LISTS, rows.LIST_RULES, rows.NAME_CASE]
+                candidates = [rows.PARAMETER_LISTS, rows.PARAMETER_FORMS, rows.LIST_RULES, rows.NAME_CASE]
                 if not hcl.is_json(policy["policy"]):
                     candidates.append(rows.REPEATED_ATTRIBUTE)
                 self._add(f"{POLICIES}{name} (perhaps: {exc})", dict.fromkeys(candidates, True))
@@ -118,19 +129,39 @@ class AffectedObjects(abc.ABC):
                     self._add(f"{POLICIES}{name} (for {owners})", applies)
 
     def examine_mounts(self) -> None:
-        """Find the affected roles, keys and logins."""
+        """Find the affected mounts, roles, keys and logins."""
         examiners: dict[str, tuple[t.Callable[[str], None], tuple[Difference, ...]]] = {
-            "pki": (self._roles, (rows.PKI_TEMPLATES, rows.PKI_TEMPLATE_PLUS, rows.ANY_KEY_TYPE, rows.NOT_BEFORE)),
-            "ssh": (self._roles, (rows.SSH_TEMPLATES,)),
+            "kv2": (self._versioned_mount, (rows.VERSION_LIMIT,)),
+            "pki": (self._roles, PKI_ROWS),
+            "ssh": (self._roles, SSH_ROWS),
             "transit": (self._keys, (rows.RSA_PADDING,)),
-            "cert": (self._certificate_logins, (rows.CERT_RENEWAL,)),
+            "identity": (self._oidc_clients, (rows.PUBLIC_CLIENTS,)),
+            "auth/cert": (self._certificate_logins, (rows.CERT_RENEWAL,)),
+            "auth/kubernetes": (self._kubernetes_logins, (rows.KUBERNETES_RENEWAL,)),
         }
         for path, mount in self._mounts.items():
-            if mount["type"] in examiners:
-                examine, candidates = examiners[mount["type"]]
+            config = mount.get("config") or {}
+            self._add(path, {rows.ALIAS_SETTING: config.get("case_sensitive_alias")})
+            kind = kind_of(path, mount)
+            if kind in examiners:
+                examine, candidates = examiners[kind]
                 if self._differs(*candidates):
                     with self._reading(path, *candidates):
                         examine(path)
+
+    def _versioned_mount(self, mount: str) -> None:
+        config = self._reader.get(f"{mount}config")
+        self._add(mount, {rows.VERSION_LIMIT: config.get("max_versions")})
+
+    def _oidc_clients(self, mount: str) -> None:
+        if self._source.product != "openbao":  # No other product has that grant.
+            return
+        # Unlike a read, the list has no client's secret.
+        clients = self._reader.find(f"{mount}oidc/client/", "?list=true").get("key_info") or {}
+        for name, client in clients.items():
+            is_public = client.get("client_type") == "public"
+            applies = {rows.PUBLIC_CLIENTS: is_public and client.get("client_credentials")}
+            self._add(f"{mount}oidc/client/{name}", applies)
 
     def _roles(self, mount: str) -> None:
         kind = self._mounts[mount]["type"]
@@ -155,13 +186,17 @@ class AffectedObjects(abc.ABC):
             has_tokens = self._reader.keys(f"sys/leases/lookup/{mount}")
             self._add(mount, {rows.CERT_RENEWAL: has_tokens, rows.LATER_CERT_RENEWAL: not has_tokens})
 
+    def _kubernetes_logins(self, mount: str) -> None:
+        self._add(mount, objects.of_kubernetes_mount(self._reader.keys(f"sys/leases/lookup/{mount}")))
+
     def examine_sizes(self, secrets: t.Mapping[str, t.Sequence[str]]) -> None:
-        """Find the secrets and groups that the target would not accept in a request. `secrets` has names by mount."""
+        """Find the secrets and groups that could not be written again in the target. `secrets` has names by mount."""
+        if self._differs(*SECRET_ROWS):
+            for mount, names in secrets.items():
+                with self._reading(mount, *SECRET_ROWS):
+                    self._secrets(mount, names)
         if not self._differs(*SIZE_LIMITS):
             return
-        for mount, names in secrets.items():
-            with self._reading(mount, *SIZE_LIMITS):
-                self._secrets(mount, names)
         with self._reading("identity/", *SIZE_LIMITS):
             for path, group in templates.read_all(self._reader, "identity/group/id/").items():
                 if group.get("type") != "external":
@@ -177,6 +212,16 @@ class AffectedObjects(abc.ABC):
             self._add(mount + name, objects.of_request(body))
 
         self._reader.each(examine, names)
+
+
+def kind_of(path: str, mount: Json) -> str:
+    """Return a mount's type, as in `pki`, `kv2` or `auth/cert`."""
+    kind = str(mount["type"])
+    if path.startswith("auth/"):
+        return f"auth/{kind}"
+    if kind in kv.ENGINES:
+        return f"kv{kv.version(mount)}"
+    return "identity" if kind == "ns_identity" else kind
 
 
 def listed(names: t.Sequence[str]) -> str:

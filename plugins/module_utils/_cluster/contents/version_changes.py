@@ -12,12 +12,13 @@ from ..._base import server_texts
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import is_transient
 from ..behaviour import rows
-from ..behaviour.model import Difference, Outcome, Server
-from .affected import SIZE_LIMITS, AffectedObjects, listed
+from ..behaviour.model import Difference, Outcome, Server, beyond_table
+from .affected import POLICY_ROWS, SIZE_LIMITS, TEMPLATE_ROWS, AffectedObjects, listed
 from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
 
 MANUAL = "docs/reference/checks.md#the-check-of-differences"
 NAMESPACES = "sys/namespaces/"
+Report = t.Callable[[Unreadable, t.Sequence[Difference]], None]  # It gets an error, and the rows that this hides.
 # The advice for each difference between two versions of one product, by the name of its row.
 REMEDIES = {
     rows.REPEATED_ATTRIBUTE.name: "Write the policy again, with each attribute and parameter only once in a block.",
@@ -25,6 +26,14 @@ REMEDIES = {
     rows.LIST_RULES.name: "Add a rule for the folder's exact path, with its final slash.",
     rows.LEASE_PATHS.name: "Grant the paths below sys/leases/, and let the clients use them.",
     rows.PARAMETER_VALUES.name: "Check that the policy is right if each item of a list is compared.",
+    rows.PARAMETER_FORMS.name: "Let each rule name both forms, or try the clients' requests on that version.",
+    rows.ALIAS_SETTING.name: "Choose a version that has this setting.",
+    rows.FINAL_SLASH.name: "Repeat the rule without that slash.",
+    rows.CONTROL_GROUPS.name: "Check that all rules for one path have the same control group.",
+    rows.VERSION_LIMIT.name: "To keep those versions, raise or unset the max_versions of such secrets first.",
+    rows.FINAL_DOT.name: "Let the role and its clients use the name without the dot.",
+    rows.PUBLIC_CLIENTS.name: "Replace it with a confidential client.",
+    rows.KUBERNETES_RENEWAL.name: "Check that the clients log in again when a renewal fails.",
     rows.TEMPLATE_VALUES.name: "Change those values, or use an ID in the template.",
     rows.NOT_BEFORE.name: "Deny the parameter not_before in the policies, or set not_before_bound afterwards.",
     rows.PKI_TEMPLATES.name: "Change the values of the role's templates, or list the names in the role.",
@@ -33,7 +42,18 @@ REMEDIES = {
     rows.MANY_STRINGS.name: "Raise the limit if you have such data.",
 }
 # The rows whose objects keep working, except for requests that the clients may never send.
-DEPENDS_ON_CLIENTS = (rows.PARAMETER_LISTS, rows.NAME_CASE, rows.NOT_BEFORE, rows.RSA_PADDING, rows.CERT_RENEWAL)
+DEPENDS_ON_CLIENTS = (
+    rows.PARAMETER_LISTS,
+    rows.PARAMETER_FORMS,
+    rows.NAME_CASE,
+    rows.FINAL_SLASH,
+    rows.CONTROL_GROUPS,
+    rows.NOT_BEFORE,
+    rows.RSA_PADDING,
+    rows.CERT_RENEWAL,
+    rows.KUBERNETES_RENEWAL,
+)
+UNREADABLE_ADVICE = "Unseal any sealed namespace, run the playbook policies, and give the token holdfast-upgrade."
 MAY_MATTER = "This may matter, depending on what clients send."
 
 
@@ -56,6 +76,11 @@ def differing_rows(source: Server, target: Server) -> list[Difference]:
     return [row for row in rows.TABLE if row.outcome(source, target) is not Outcome.NONE]
 
 
+def needs_check(source: Server, target: Server) -> bool:
+    """Return whether `examine` can have anything to say about a change of version."""
+    return bool(differing_rows(source, target) or beyond_table(source, target))
+
+
 def not_checked(version: str, reason: str) -> str:
     """Return the warning about objects that could not be examined."""
     return f"Policies and roles may behave differently in {version}, and were not checked: {reason}. See {MANUAL}"
@@ -64,11 +89,12 @@ def not_checked(version: str, reason: str) -> str:
 def examine(reader: Source, version: str) -> Findings:
     """Find what behaves differently in `version`, in all namespaces. No secret is read.
 
-    An object that cannot be read is named in a warning. Raise RaftError if the cluster fails meanwhile.
+    An object that cannot be read is a possible obstacle, unless it could only cause a warning. Raise RaftError if the
+    cluster fails meanwhile.
     """
     source = Server(reader.product, reader.version)
     target = Server(reader.product, version)
-    findings = Findings([], [])
+    findings = Findings([], beyond_table(source, target))
     differing = differing_rows(source, target)
     if not differing:
         return findings
@@ -89,17 +115,31 @@ def examine(reader: Source, version: str) -> Findings:
         if not subjects:
             continue
         text = row.describe(source, target, subjects, Outcome.NOTE)
-        if row.outcome(source, target) is Outcome.NOTE:
-            findings.warnings.append(text)
-        elif row in SIZE_LIMITS:  # The data stays readable, and the listener may have a higher limit already.
+        if row in (*SIZE_LIMITS, rows.VERSION_LIMIT):
             findings.warnings.append(f"{text} {REMEDIES[row.name]}")
+        elif not _can_stop(row, source, target):
+            findings.warnings.append(text)
         elif row in DEPENDS_ON_CLIENTS:
             findings.obstacles.append(Obstacle(f"{MAY_MATTER} {text} {REMEDIES[row.name]}", is_certain=False))
         else:
             findings.obstacles.append(Obstacle(f"{text} {REMEDIES[row.name]}"))
     if search.unreadable:
-        findings.warnings.append(not_checked(str(target), listed(list(search.unreadable))))
+        hidden_rows = [row for row in differing if row in search.hidden_rows]
+        names = ", ".join(sorted({row.name for row in hidden_rows}))
+        text = (
+            f"{target} differs in {names}, and these objects were not checked: {listed(list(search.unreadable))}. "
+            f"{UNREADABLE_ADVICE} See {MANUAL}"
+        )
+        if any(_can_stop(row, source, target) for row in hidden_rows):
+            findings.obstacles.append(Obstacle(text, is_certain=False))
+        else:
+            findings.warnings.append(text)
     return findings
+
+
+def _can_stop(row: Difference, source: Server, target: Server) -> bool:
+    """Return whether a row's objects are obstacles. Large data stays readable, and a limit may be raised already."""
+    return row not in SIZE_LIMITS and row.outcome(source, target) is not Outcome.NOTE
 
 
 class _Namespace(Source):
@@ -121,30 +161,30 @@ class _Namespace(Source):
 
 
 class _Objects(AffectedObjects):
-    """The affected objects of one namespace. `report` gets the error for each that cannot be read."""
+    """The affected objects of one namespace. `report` is told of each that cannot be read."""
 
-    def __init__(
-        self, reader: Source, target: Server, mounts: t.Mapping[str, Json], report: t.Callable[[Unreadable], None]
-    ) -> None:
+    def __init__(self, reader: Source, target: Server, mounts: t.Mapping[str, Json], report: Report) -> None:
         super().__init__(reader, target, mounts)
         self._report = report
 
     def _note_unreadable(self, path: str, error: Unreadable, candidates: t.Sequence[Difference]) -> None:
-        self._report(error)
+        self._report(error, candidates)
 
     def examine_policies(self) -> None:
         """Find the affected policies among those that can be read."""
+        if not self._differs(*POLICY_ROWS):
+            return
         policies = {}
 
         def read(name: str) -> None:
-            with self._reading(POLICIES + name):
+            with self._reading(POLICIES + name, *POLICY_ROWS):
                 if policy := self._reader.find(POLICIES + name):
                     policies[name] = policy
 
-        with self._reading(POLICIES):
+        with self._reading(POLICIES, *POLICY_ROWS):
             self._reader.each(read, policy_names(self._reader))
         self.examine_rules(policies)
-        with self._reading("identity/"):
+        with self._reading("identity/", *TEMPLATE_ROWS):
             for name in sorted(policies):
                 self.examine_templates(name, policies[name])
 
@@ -159,6 +199,7 @@ class _Search:
         self.undecided: set[str] = set()
         self.refusals: list[str] = []
         self.unreadable: set[str] = set()
+        self.hidden_rows: set[Difference] = set()  # the rows for which those objects would have been examined
 
     def examine_namespace(self, prefix: str) -> None:
         """Examine a namespace and those below it."""
@@ -170,6 +211,7 @@ class _Search:
             if prefix and exc.says(server_texts.IS_SEALED):
                 self._reader.keys(NAMESPACES)  # This fails if more than the namespace is sealed.
                 self.unreadable.add(f"{prefix} is sealed")
+                self.hidden_rows.update(rows.TABLE)
                 return
             self._note_unreadable(exc)
         objects = _Objects(reader, self._target, mounts, self._note_unreadable)
@@ -192,7 +234,8 @@ class _Search:
                 self._note_unreadable(exc)
             return []
 
-    def _note_unreadable(self, error: Unreadable) -> None:
+    def _note_unreadable(self, error: Unreadable, candidates: t.Sequence[Difference] = rows.TABLE) -> None:
         if is_transient(error):
             raise error
+        self.hidden_rows.update(candidates)
         self.unreadable.add(f"{error.path} {error.reason}")

@@ -319,7 +319,7 @@ class Check:
         return {*self._unused, *(entry["name"] for entry in self._left_behind)}
 
     def _secret_names(self, moving: t.Mapping[str, Json], known_secrets: Json | None) -> dict[str, list[str]]:
-        """Return the names of the secrets in each KV mount that may be too large."""
+        """Return the names of the secrets in each KV mount that the target may not store again."""
         names = {}
         for path, mount in moving.items():
             if mount["type"] not in kv.ENGINES or path.startswith("auth/"):

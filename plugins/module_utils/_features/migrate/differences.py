@@ -11,7 +11,7 @@ import typing as t
 from ..._base.errors import Forbidden
 from ..._cluster import capabilities
 from ..._cluster.behaviour import rows
-from ..._cluster.behaviour.model import Difference, Outcome, Server, Store
+from ..._cluster.behaviour.model import Difference, Outcome, Server, Store, beyond_table
 from ..._cluster.contents import templates
 from ..._cluster.contents.affected import AffectedObjects, listed
 from ..._cluster.contents.reader import Reader
@@ -85,6 +85,7 @@ class Differences(AffectedObjects):
                     self.settings.append({"name": path, "field": outcome.field, "value": outcome.value})
         for name, texts in consents.items():
             self.findings.append({"name": name, "what": " ".join(texts), "accepted": name in self._accepted})
+        self.notes += beyond_table(self._source, self._target)
 
     def _can_store(self, row: Difference) -> bool:
         """Return whether a row's setting is wanted, and the run's token, which moves with the data, can write it."""

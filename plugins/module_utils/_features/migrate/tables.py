@@ -116,7 +116,8 @@ AUTH_METHODS: t.Mapping[str, t.Sequence[Listing]] = {
 
 # Fields that change by themselves, or that describe the program rather than the data. By kind or by route.
 VOLATILE: t.Mapping[str, t.Collection[str]] = {
-    "mount": ("uuid", "running_plugin_version", "running_sha256", "deprecation_status"),
+    # The default of case_sensitive_alias depends on the product. The table of differences reports any change.
+    "mount": ("uuid", "running_plugin_version", "running_sha256", "deprecation_status", "case_sensitive_alias"),
     "token": ("id", "ttl", "issue_time", "last_renewal", "last_renewal_time"),
     "entity": ("group_ids", "direct_group_ids", "inherited_group_ids"),  # Each group lists its members.
     "group": ("modify_index", "parent_group_ids"),  # The latter may name deleted groups. Each parent lists its members.

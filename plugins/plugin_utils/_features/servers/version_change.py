@@ -19,7 +19,7 @@ from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.behaviour.model import Server
-from ....module_utils._cluster.contents.version_changes import differing_rows
+from ....module_utils._cluster.contents.version_changes import needs_check
 from ....module_utils._features.servers import data_format
 from ..._plan import installed
 from ..._plan.modules import RunModule
@@ -149,12 +149,12 @@ def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Prefli
 
 
 def differing_version(inputs: RunInputs, change: VersionChange) -> str:
-    """Return the new version if a row of the table of differences separates it from an old one, or else ""."""
+    """Return the new version if the table of differences separates it from an old one or lacks it, or else ""."""
     if not change.hosts:
         return ""
     product = inputs.registered(change.hosts[0]).inspection["server"].partition(" ")[0].lower()
     target = Server(product, max(_versions(change.new_builds), key=version_numbers))
-    differs = any(differing_rows(Server(product, version), target) for version in _versions(change.old_builds))
+    differs = any(needs_check(Server(product, version), target) for version in _versions(change.old_builds))
     return target.version if differs else ""
 
 

@@ -12,18 +12,34 @@ from holdfast.convert.behaviour import rows
 from holdfast.convert.behaviour.model import Difference
 from holdfast.convert.behaviour.patterns import Block, Index, Search, TooManyPaths
 
-__all__ = ["UNCHECKED", "Block", "list_conflicts", "name_conflicts", "of_policy", "repeated_assignment"]
+__all__ = ["ROWS", "UNCHECKED", "Block", "list_conflicts", "name_conflicts", "of_policy", "repeated_assignment"]
 
+# The rows that this module finds.
+ROWS = (
+    rows.PARAMETER_LISTS,
+    rows.PARAMETER_FORMS,
+    rows.RULE_IN_CAPITALS,
+    rows.APPROLE_IN_CAPITALS,
+    rows.PASSWORD_IN_CAPITALS,
+    rows.FINAL_SLASH,
+    rows.CONTROL_GROUPS,
+    rows.LEASE_PATHS,
+    rows.NAME_CASE,
+    rows.IDENTITY_CASE,
+    rows.LIST_RULES,
+)
 # The remark after the name of a policy for which a row could not be ruled out.
 UNCHECKED = " (not checked: too many of its wildcard rules overlap, so split it)"
-_LIMITS = ("allowed_parameters", "denied_parameters", "required_parameters", "min_wrapping_ttl", "max_wrapping_ttl")
+_PARAMETER_RULES = ("allowed_parameters", "denied_parameters", "required_parameters")
+_LIMITS = (*_PARAMETER_RULES, "min_wrapping_ttl", "max_wrapping_ttl")
 # A path up to a name whose case the server ignores.
 _CASELESS = re.compile(
-    r"(?:(?:sys|\+)/(?:policy|policies/(?:acl|\+))|auth/.+?/(?:role|users|login|certs|crls|\+)"
+    r"(?:(?:sys|\+)/(?:policy|policies/(?:acl|\+))|auth/.+?/(?:role|users|groups|login|certs|crls|\+)"
     r"|(?P<identity>(?:identity|\+)/(?:entity|group|\+)/name|identity/(?:entity|group|\+)/\+))"
     r"/(?P<name>[^+*/][^*/]*)"
 )
 _COMBINED = {rows.NAME_CASE: rows.COMBINED_NAME_CASE, rows.IDENTITY_CASE: rows.COMBINED_IDENTITY_CASE}
+_BELOW_USER = re.compile(r"auth/.+?/(?:users|\+)/[^/]+(?:/|\*$)")
 _OLD_LEASE_PATH = re.compile(r"sys/(renew|revoke|revoke-prefix|revoke-force)(/|\*|$)")
 # The parameters that never take a list, so that an allowed value means the same everywhere.
 _SINGLE_VALUES = ("common_name", "format", "private_key_format", "key_type", "key_bits", "cert_type", "display_name")
@@ -87,9 +103,22 @@ def _limits_list_values(block: Block) -> bool:
     return False
 
 
+def _limits_parameters(block: Block) -> bool:
+    return not block.denies and any(block.body.get(attribute) for attribute in _PARAMETER_RULES)
+
+
 def _has_name_in_capitals(block: Block) -> bool:
     match = _CASELESS.match(block.path)
     return match is not None and not match["identity"] and match["name"] != match["name"].lower()
+
+
+def _has_needless_slash(block: Block) -> bool:
+    """Return whether a block's path has a slash that only lists need. A block that allows lists is for a folder."""
+    if "//" in block.path:
+        return True
+    is_for_folder = block.denies or "list" in block.granted or "scan" in block.granted
+    # No server accepts a write to such a path.
+    return block.path.endswith("/") and not is_for_folder and bool(block.granted & {"read", "delete"})
 
 
 @functools.lru_cache(maxsize=1024)
@@ -153,9 +182,15 @@ def of_policy(blocks: Sequence[Block]) -> dict[Difference, object]:
     """Return which rows apply to the blocks of one policy. A row that may apply has the value UNCHECKED."""
     granted_paths = [block.path for block in blocks if not block.denies]
     has_new_lease_path = any(path.startswith(("sys/leases/re", "sys/leases/*")) for path in granted_paths)
+    paths_in_capitals = [block.path for block in blocks if _has_name_in_capitals(block)]
     applies: dict[Difference, object] = {
         rows.PARAMETER_LISTS: any(map(_limits_list_values, blocks)),
-        rows.RULE_IN_CAPITALS: any(map(_has_name_in_capitals, blocks)),
+        rows.PARAMETER_FORMS: any(map(_limits_parameters, blocks)),
+        rows.RULE_IN_CAPITALS: bool(paths_in_capitals),
+        rows.APPROLE_IN_CAPITALS: any(path.startswith("auth/") for path in paths_in_capitals),
+        rows.PASSWORD_IN_CAPITALS: any(map(_BELOW_USER.match, paths_in_capitals)),
+        rows.FINAL_SLASH: any(map(_has_needless_slash, blocks)),
+        rows.CONTROL_GROUPS: any("control_group" in block.body for block in blocks),
         rows.LEASE_PATHS: any(map(_OLD_LEASE_PATH.match, granted_paths)) and not has_new_lease_path,
     }
     return {**applies, **_rows_for_capitals(blocks)}

@@ -9,11 +9,13 @@ from enum import Enum
 
 _TITLES = {"openbao": "OpenBao", "vault": "Vault"}
 # The versions that a server is assumed to have if its own is unknown. A row applies if it does with any of them.
-_ASSUMED = {"openbao": ("2.6.2",), "vault": ("1.19.0", "2.0.1")}
+_ASSUMED = {"openbao": ("2.6.6", "2.7.4"), "vault": ("1.19.0", "2.0.1")}
+# The newest release of each product that the table was checked against. CONTRIBUTING.md says how to raise it.
+CHECKED = {"openbao": "2.7.4", "vault": "2.0.1"}
 
 
 def _numbers(version: str) -> list[int]:
-    return [int(number) for number in re.findall(r"\d+", version)]
+    return [int(number) for number in re.findall(r"\d+", version)[:3]]
 
 
 @dataclass(frozen=True)
@@ -25,6 +27,17 @@ class Server:
 
     def __str__(self) -> str:
         return f"{_TITLES.get(self.product, self.product)} {self.version}".strip()
+
+
+def beyond_table(source: Server, target: Server) -> list[str]:
+    """Return the note that the target is newer than the table, or nothing."""
+    newest = CHECKED.get(target.product)
+    if not newest or source == target or _numbers(target.version) <= _numbers(newest):
+        return []
+    return [
+        f"Differences in releases after {Server(target.product, newest)} are not checked. Read the release notes up to "
+        f"{target.version}."
+    ]
 
 
 @dataclass(frozen=True)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The rows that apply to a role or a secret. The fields have the same names in storage and in the API."""
+"""The rows that apply to a mount, a role or a secret. The fields have the same names in storage and in the API."""
 
 from __future__ import annotations
 
@@ -29,12 +29,24 @@ def of_role(mount_type: str, role: Mapping[str, Any]) -> dict[Difference, object
     """Return which rows apply to a PKI or SSH role."""
     templated = templated_fields(mount_type, role)
     if mount_type == "ssh":
-        return {rows.SSH_TEMPLATES: templated and not role.get("allow_commas_in_identity_templates")}
+        refuses_commas = not role.get("allow_commas_in_identity_templates")
+        return {
+            rows.SSH_TEMPLATES: templated and refuses_commas,
+            rows.SSH_DEFAULT_USER: "default_user" in templated and refuses_commas,
+            rows.SSH_WILDCARDS: templated and not role.get("allow_wildcards_in_identity_templates"),
+        }
+    domains = role.get("allowed_domains") or role.get("allowed_domains_list") or ()
     return {
         rows.PKI_TEMPLATES: templated and not role.get("allow_globs_in_identity_templates"),
         rows.PKI_TEMPLATE_PLUS: templated,
         rows.ANY_KEY_TYPE: role.get("key_type") == "any",
+        rows.FINAL_DOT: any(domain.endswith(".") for domain in domains),
     }
+
+
+def of_kubernetes_mount(has_tokens: object) -> dict[Difference, object]:
+    """Return which rows apply to a Kubernetes auth method."""
+    return {rows.KUBERNETES_RENEWAL: has_tokens, rows.LATER_KUBERNETES_RENEWAL: not has_tokens}
 
 
 def of_request(body: object) -> dict[Difference, object]:
@@ -57,4 +69,5 @@ def of_request(body: object) -> dict[Difference, object]:
         rows.MANY_STRINGS: string_count > _MAX_STRINGS,
         rows.MANY_ENTRIES: most_entries > _MAX_ENTRIES or depth > _MAX_DEPTH_IN_VAULT,
         rows.DEEP_VALUES: depth > _MAX_DEPTH,
+        rows.KEY_NAMED_PATH: isinstance(body, dict) and "path" in body,  # In version 2, the keys are below `data`.
     }

@@ -15,6 +15,8 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import Module
 
 VAULT = ("Vault", "1.19.0", "2.0.1")
 OPENBAO = ("OpenBao", "2.5.0", "2.6.2")
+NEWEST = ("OpenBao", "2.6.6", "2.7.4")
+VERSIONED = {"sys/mounts": {"apps/": {"type": "kv", "options": {"version": "2"}}}}
 REPEATED = 'path "kv/*" {\n capabilities = ["list"]\n capabilities = ["read"]\n}'
 TEMPLATED = 'path "kv/{{identity.entity.name}}" { capabilities = ["read"] }'
 OLD_PATH = 'path "sys/revoke" { capabilities = ["update"] }'
@@ -32,7 +34,7 @@ class Server(Source):
         raise AssertionError
 
     def get(self, path, query=""):
-        assert not path.startswith("kv/")
+        assert not path.startswith(("kv/", "apps/data/"))
         response = self.responses.get(path, (404,))
         if isinstance(response, tuple):
             raise Unreadable(path, response[0], response[1:])
@@ -51,7 +53,7 @@ def examine(change, responses):
 
 def test_each_row_that_separates_two_versions_has_a_remedy():
     separating = {row.name for row in rows.TABLE for releases in row.releases if releases.since or releases.before}
-    assert set(version_changes.REMEDIES) == separating
+    assert set(version_changes.REMEDIES) == separating - {rows.KEY_NAMED_PATH.name}  # No secret is read.
 
 
 @pytest.mark.parametrize(
@@ -90,12 +92,12 @@ def test_other_policies_give_no_message(change, text):
     ("change", "responses", "message"),
     [
         (VAULT, {}, "such secrets, which were not checked"),
-        (VAULT, {POLICIES: (403,)}, "not checked: sys/policies/acl/ cannot be read"),
-        (("OpenBao", "2.6.2", "2.7.0"), policy('path "sys/policy/a" { capabilities = ["deny"] }'), "acl/web"),
-        (OPENBAO, {"sys/namespaces/": {"keys": ["a/"]}, "a/sys/mounts": (503, "namespace is sealed")}, "a/ is sealed"),
+        (("OpenBao", "2.6.2", "2.6.3"), policy('path "sys/policy/a" { capabilities = ["deny"] }'), "acl/web"),
+        (NEWEST, {**VERSIONED, "apps/config": (403,)}, "apps/config cannot be read"),
+        (("OpenBao", "2.7.4", "2.7.5"), {"sys/mounts": (403,)}, "after OpenBao 2.7.4 are not checked"),
     ],
 )
-def test_other_differences_and_unread_objects_are_warnings(change, responses, message):
+def test_other_differences_are_warnings(change, responses, message):
     obstacles, warnings = examine(change, responses)
     assert not obstacles
     assert message in warnings
@@ -103,9 +105,19 @@ def test_other_differences_and_unread_objects_are_warnings(change, responses, me
 
 @pytest.mark.parametrize("path", ["sys/mounts", "sys/namespaces/", "identity/entity/id/", POLICIES + "other"])
 def test_a_denied_path_hides_no_other_finding(path):
-    obstacles, warnings = examine(VAULT, {**policy(f"{TEMPLATED}\n{REPEATED}"), path: (403,)})
+    obstacles, _warnings = examine(VAULT, {**policy(f"{TEMPLATED}\n{REPEATED}"), path: (403,)})
     assert "acl/web" in obstacles
-    assert f"{path} cannot be read" in warnings
+    assert f"{path} cannot be read" in obstacles
+
+
+def test_a_sealed_namespace_is_an_obstacle():
+    responses = {"sys/namespaces/": {"keys": ["a/"]}, "a/sys/mounts": (503, "namespace is sealed")}
+    assert "a/ is sealed" in examine(OPENBAO, responses)[0]
+
+
+@pytest.mark.parametrize("change", [("2.6.5", "2.6.5"), ("2.7.0", "2.7.1"), ("2.7.2", "2.7.3")])
+def test_policies_need_no_permission_if_no_row_is_about_them(change):
+    assert examine(("OpenBao", *change), {POLICIES: (403,)}) == ("", "")
 
 
 def test_an_outage_is_not_a_pass():
@@ -150,6 +162,74 @@ def test_hcl_that_cannot_be_read_may_have_a_repeated_assignment():
 def test_values_count_in_each_of_several_objects():
     text = '{"path": {"a": {"policy": "write", "denied_parameters": [{"b": ["c"]}], "denied_parameters": {"d": []}}}}'
     assert "acl/web. Check that the policy is right" in examine(VAULT, policy(text))[0]
+
+
+def limited(limit):
+    return policy(f'path "a" {{ capabilities = ["update"] {limit} }}')
+
+
+def role(kind, **fields):
+    return {**ENTITY, "sys/mounts": {"m/": {"type": kind}}, "m/roles/": {"keys": ["r"]}, "m/roles/r": fields}
+
+
+def oidc_client(kind):
+    clients = {"key_info": {"app": {"client_type": kind, "client_credentials": True}}}
+    return {"sys/mounts": {"identity/": {"type": "identity"}}, "identity/oidc/client/": clients}
+
+
+RELEASES = [*(f"2.6.{patch}" for patch in range(2, 7)), *(f"2.7.{patch}" for patch in range(5))]
+KUBERNETES = {"sys/auth": {"k/": {"type": "kubernetes"}}, "sys/leases/lookup/auth/k/": {"keys": ["login/"]}}
+SSH_USERS = {"allowed_users": "{{identity.entity.name}}", "allowed_users_template": True}
+SINCE_2_6_3 = " ".join(RELEASES[1:])
+SINCE_2_6_5 = "2.6.5 2.6.6 2.7.2 2.7.3 2.7.4"
+
+
+@pytest.mark.parametrize(
+    ("responses", "name", "versions"),
+    [
+        ({**policy(TEMPLATED), **ENTITY}, "acl/web", SINCE_2_6_3),
+        (policy(rule("sys/policies/acl/TeamA", "read")), "acl/web", SINCE_2_6_3),
+        (limited('allowed_parameters = { ttl = ["24h"] }'), "acl/web", "2.7.4"),
+        (limited("denied_parameters = { policies = [] }"), "acl/web", "2.7.4"),
+        (limited('required_parameters = ["policies"]'), "acl/web", "2.7.4"),
+        (limited('control_group = { ttl = "1h" }'), "acl/web", "2.7.4"),
+        (limited('max_wrapping_ttl = "1h"'), "acl/web", ""),
+        (policy(rule("sys/mounts/kv/", "read")), "acl/web", "2.7.4"),
+        (policy('path "kv/a/" { capabilities = ["read", "list"] }'), "acl/web", ""),
+        ({**VERSIONED, "apps/config": {"max_versions": 20}}, "apps/", "2.7.3 2.7.4"),
+        ({**VERSIONED, "apps/config": {"max_versions": 0}}, "apps/", ""),
+        (KUBERNETES, "auth/k/", "2.6.4 2.6.5 2.6.6 2.7.1 2.7.2 2.7.3 2.7.4"),
+        (role("pki", allowed_domains=["example."]), "m/roles/r", "2.7.0 2.7.1 2.7.2 2.7.3 2.7.4"),
+        (role("ssh", **SSH_USERS), "m/roles/r", SINCE_2_6_5),
+        (role("ssh", **SSH_USERS, allow_wildcards_in_identity_templates=True), "m/roles/r", ""),
+        (oidc_client("public"), "client/app", SINCE_2_6_5),
+        (oidc_client("confidential"), "client/app", ""),
+    ],
+)
+def test_the_releases_of_openbao_that_change_an_object(responses, name, versions):
+    messages = {version: " ".join(examine(("OpenBao", "2.6.2", version), responses)) for version in RELEASES}
+    assert [version for version in RELEASES if name in messages[version]] == versions.split()
+
+
+@pytest.mark.parametrize(
+    ("path", "old", "new", "is_obstacle"),
+    [
+        ("sys/policies/acl/TeamA", "2.6.6", "2.7.4", False),
+        ("auth/approle/role/MyApp/secret-id", "2.6.6", "2.7.4", False),
+        ("auth/approle/role/MyApp/secret-id", "2.7.1", "2.7.2", True),
+        ("auth/ldap/groups/Admins", "2.6.4", "2.6.5", True),
+        ("auth/userpass/users/Ann", "2.6.6", "2.7.4", False),
+        ("auth/userpass/users/Ann/password", "2.6.6", "2.7.4", True),
+    ],
+)
+def test_each_name_in_capitals_counts_from_its_own_release(path, old, new, is_obstacle):
+    assert bool(examine(("OpenBao", old, new), policy(rule(path, "update")))[0]) == is_obstacle
+
+
+@pytest.mark.parametrize(("version", "is_obstacle"), [("2.7.2", True), ("2.7.3", False)])
+def test_a_version_that_ignores_case_sensitive_alias_is_an_obstacle(version, is_obstacle):
+    responses = {"sys/auth": {"ci/": {"type": "jwt", "config": {"case_sensitive_alias": True}}}}
+    assert ("auth/ci/" in examine(("OpenBao", "2.6.6", version), responses)[0]) == is_obstacle
 
 
 WIDEST_STEP = ("OpenBao", "2.5.0", "2.7.0")
@@ -202,6 +282,8 @@ VALUES = 'path "kv/a" { capabilities = ["update"] allowed_parameters = { "a" = [
         (policy(VALUES + REPEATED), {"accepts_possible": True}, "version_differences"),
         (policy(VALUES + REPEATED), {"overridden": True}, ""),
         ({**policy(TEMPLATED), **ENTITY}, {"accepts_possible": True}, "version_differences"),
+        ({POLICIES: (403,)}, {}, "possible_differences"),
+        ({POLICIES + "web": (403,), POLICIES: {"keys": ["web"]}}, {"accepts_possible": True}, ""),
         ({POLICIES: (503,)}, {"accepts_possible": True}, "version_differences"),
     ],
 )

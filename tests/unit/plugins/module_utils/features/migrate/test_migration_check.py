@@ -71,6 +71,8 @@ def node(monkeypatch):
 
 
 def checked(changes=(), to="openbao", leave_behind=(), to_version="", **server):
+    if to == "openbao" and not to_version and "product" not in server:
+        to_version = "2.6.2"
     with Vault(changes, **server) as vault:
         report = Check(vault, to, leave_behind, to_version=to_version).report()
     assert report["ok"] == (not report["refusals"])
@@ -221,6 +223,9 @@ OWN_ENTITY = web('path "identity/entity/name/{{identity.entity.name}}" { capabil
 SSH_ROLE = role("ssh", allowed_users="{{identity.entity.name}}", allowed_users_template=True)
 CERT = {"sys/auth": {"c/": {"type": "cert", "accessor": "auth_1"}}}
 CERT_TOKENS = {**CERT, "sys/leases/lookup/auth/c/": {"keys": ["login/"]}}
+KUBERNETES = {"sys/auth": {"k/": {"type": "kubernetes", "accessor": "auth_1"}}}
+KUBERNETES_TOKENS = {**KUBERNETES, "sys/leases/lookup/auth/k/": {"keys": ["login/"]}}
+WITH_PATH = {**mounted("m/", "kv"), "m/": {"keys": ["s"]}, "m/s": {"path": "/srv"}}
 LARGE = secret({"data": {str(number): "a" for number in range(500)}})
 
 
@@ -247,6 +252,12 @@ LARGE = secret({"data": {str(number): "a" for number in range(500)}})
         ({**templated("entity.name"), **entity("a+b")}, {"version": "2.0.1"}, ""),
         ({**OWN_ENTITY, **entity("a/b")}, {}, ""),
         ({**OWN_ENTITY, **entity("a/b")}, {"to_version": "2.7.3"}, "template-values"),
+        ({**OWN_ENTITY, **entity("a/b")}, {"to_version": "2.6.3"}, "template-values"),
+        (web('path "a" { denied_parameters = { policies = [] } }'), {"to_version": "2.7.3"}, ""),
+        (web('path "a" { denied_parameters = { policies = [] } }'), {"to_version": "2.7.4"}, "parameter-forms"),
+        (KUBERNETES, {"to_version": "2.7.4"}, ""),
+        (KUBERNETES_TOKENS, {"to_version": "2.7.0"}, ""),
+        (KUBERNETES_TOKENS, {"to_version": "2.7.4"}, "kubernetes-renewal"),
         ({**SSH_ROLE, **entity()}, {}, ""),
         ({**SSH_ROLE, **entity("a,b")}, {}, "role-templates"),
         (transit("rsa-2048"), {}, "rsa-padding"),
@@ -258,6 +269,9 @@ LARGE = secret({"data": {str(number): "a" for number in range(500)}})
         (LARGE, {}, "request-limits"),
         (LARGE, {"to": "holdfast"}, "request-limits"),
         (secret((404,)), {}, ""),
+        (WITH_PATH, {"to_version": "2.7.3"}, ""),
+        (WITH_PATH, {"to_version": "2.7.4"}, "key-named-path"),
+        (secret({"data": {"path": "/srv"}}), {"to_version": "2.7.4"}, ""),
     ],
 )
 def test_a_change_of_behaviour_needs_consent(changes, move, name):
@@ -266,6 +280,12 @@ def test_a_change_of_behaviour_needs_consent(changes, move, name):
     assert ([finding["name"] for finding in report["findings"]], report["ok"]) == (names, not name)
     accepted = checked(changes, leave_behind=names, **move)
     assert (accepted["refusals"], accepted["notes"]) == ([], report["notes"])
+
+
+@pytest.mark.parametrize(("version", "note_count"), [("2.7.4", 0), ("2.7.5", 1)])
+def test_a_target_that_is_newer_than_the_table_gets_one_note(version, note_count):
+    report = checked(to_version=version)
+    assert (report["ok"], len(report["notes"])) == (True, note_count)
 
 
 def test_a_lost_grant_names_its_entity_and_the_setting_that_keeps_it():

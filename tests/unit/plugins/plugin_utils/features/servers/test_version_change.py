@@ -225,6 +225,11 @@ def test_a_new_version_is_checked_for_differences(arguments, hosts, is_optional,
     assert (result["differences_optional"], result["accepts_differences"]) == (is_optional, is_accepted)
 
 
+def test_a_version_that_is_newer_than_the_table_is_checked():
+    hosts = dict.fromkeys(ALL, host("openbao-2.7.4", "openbao-2.7.5", server="OpenBao 2.7.5"))
+    assert planned(hosts=hosts)["differing_version"] == "2.7.5"
+
+
 @pytest.mark.parametrize("inspection", [host(version="vault-1.19.5"), host("0.3.0-aa", "0.6.0-bb", server="holdfast")])
 def test_versions_without_differences_are_not_checked(inspection):
     assert "differing_version" not in planned(hosts=dict.fromkeys(ALL, inspection))
