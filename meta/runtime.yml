@@ -28,6 +28,7 @@ action_groups:
     - raft_upgrade
     - snapshot_token
     - standby_reload
+    - upgrade_rules
     - version_check
 plugin_routing:
   modules:
@@ -80,6 +81,8 @@ plugin_routing:
     snapshot_token:
       action_plugin: holdfast.raft.api_action
     standby_reload:
+      action_plugin: holdfast.raft.api_action
+    upgrade_rules:
       action_plugin: holdfast.raft.api_action
     version_check:
       action_plugin: holdfast.raft.api_action

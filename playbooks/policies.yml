@@ -33,11 +33,17 @@
       register: _hf_token_role
       run_once: true
 
+    - name: Find the mounts whose settings and roles an upgrade must read
+      holdfast.raft.upgrade_rules:
+        namespace: ""
+      register: _hf_upgrade
+      run_once: true
+
     # A rule for a role that cannot exist yet would count as a gained right, and keep an upgrade from being finished.
     - name: Write the policies through the API
       holdfast.raft.acl_policy:
         namespace: ""
-        policies: "{{ _hf_shipped | combine({'holdfast-members': _hf_text_with_role}) }}"
+        policies: "{{ _hf_shipped | combine(_hf_completed) }}"
       register: _hf_policies
       run_once: true
       vars:
@@ -50,6 +56,9 @@
         _hf_role_rule: "\n\n{{ lookup('ansible.builtin.file', 'snapshot_role.hcl') }}"
         _hf_text_with_role: >-
           {{ _hf_shipped['holdfast-members'] ~ (_hf_role_rule if _hf_token_role.grants_role else '') }}
+        _hf_completed:
+          holdfast-members: "{{ _hf_text_with_role }}"
+          holdfast-upgrade: "{{ _hf_shipped['holdfast-upgrade'] ~ _hf_upgrade.rules }}"
 
     - name: List the rules that replace wider ones
       holdfast.raft.cluster_plan:

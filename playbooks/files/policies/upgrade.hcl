@@ -21,3 +21,22 @@ path "sys/plugins/catalog" {
 path "sys/namespaces" {
   capabilities = ["list"]
 }
+
+# The objects that another version may treat differently. A list of OIDC clients has no secret.
+path "sys/policies/acl/*" {
+  capabilities = ["read", "list"]
+}
+
+path "identity/entity/id/*" {
+  capabilities = ["read", "list"]
+}
+
+path "identity/group/id/*" {
+  capabilities = ["read", "list"]
+}
+
+path "identity/oidc/client" {
+  capabilities = ["list"]
+}
+
+# The playbook policies adds the rules for the settings and roles of each mount, and for other namespaces.

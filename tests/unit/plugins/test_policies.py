@@ -148,6 +148,8 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
         optional.add(("sys/quotas/rate-limit/*", "read"))
         # Nor has it a cert auth method. tests/servers/test_cert_logins.py runs status with and without these.
         optional |= {("auth/+/crls/*", "read"), ("auth/+/crls/*", "list")}
+    if job == "upgrade":  # tests/servers/test_upgrade_token.py tries the check of differences on real servers.
+        optional |= {right for right in rights(job) if right[0].startswith(("sys/policies/", "identity/"))}
     needless = NEEDLESS if job in ("status", "upgrade") else NEEDLESS | MOUNTS
     if job in ("status", "members", "restore"):
         needless = needless - {("sys/namespaces", "list")}
@@ -171,6 +173,8 @@ def test_each_read_only_rule_on_a_writable_path_is_reported_and_documented() -> 
         name = f"holdfast-{file.stem}"
         granted = rights(file.stem)
         paths = {path for path, word in granted if word == "read" and (path, "update") not in granted} - not_writable
+        if file.stem == "upgrade":
+            paths.update(shipped_policies.MOUNT_RULES)
         assert set(shipped_policies.READ_ONLY_RULES.get(name, ())) == paths
         result = shipped_policies.describe_read_only_rules(mock.Mock(result={"written": [name]}), mock.Mock(), {})
         assert "warnings" not in result

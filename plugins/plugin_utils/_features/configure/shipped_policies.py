@@ -16,6 +16,7 @@ from ..._plan.run_inputs import RunInputs
 MANUAL = "docs/operate/tokens-and-policies.md#shipped-policies-beside-wider-ones"
 AUTOPILOT = "sys/storage/raft/autopilot/configuration"
 SNAPSHOT = "sys/storage/raft/snapshot"
+MOUNT_RULES = ("MOUNT/config", "MOUNT/roles/*")
 # The paths that can be written, but that a policy only reads.
 READ_ONLY_RULES = {
     "holdfast-status": (AUTOPILOT, "auth/+/crls/*", "sys/quotas/rate-limit/*", "holdfast/snapshot"),
@@ -23,6 +24,7 @@ READ_ONLY_RULES = {
     "holdfast-restore": (AUTOPILOT,),
     "holdfast-members": (AUTOPILOT, SNAPSHOT, "sys/storage/raft/upgrade"),
     "holdfast-rekey": (SNAPSHOT,),
+    "holdfast-upgrade": ("sys/policies/acl/*", "identity/entity/id/*", "identity/group/id/*", *MOUNT_RULES),
 }
 
 
