@@ -31,6 +31,8 @@ class ActionModule(Action):
     def _run(self, task_vars: Values) -> Values:
         if is_controller(self, task_vars):
             fork_modules(self)
+        if error := masking.nested_list_error(SPEC, self._task.args):
+            return {"failed": True, "msg": error}
         _result, options = self.validate_argument_spec(argument_spec=masking.for_validation(SPEC))
         self._task_vars = task_vars
         task = NodeTask(

@@ -91,16 +91,6 @@ from ..module_utils._cluster.audit import SPEC, Device, check_unchanged, devices
 from ..module_utils._http.client import Client
 
 
-class DevicesModule(QuietModule):
-    """A module whose validation quotes no device."""
-
-    def _load_params(self) -> None:
-        super()._load_params()
-        devices = self.params.get("devices")
-        if isinstance(devices, list):  # Ansible refuses a nested list, and quotes it.
-            self.params["devices"] = [[] if isinstance(device, list) else device for device in devices]
-
-
 def enable(leader: Client, device: Device) -> None:
     """Enable a device. Raise RaftError, without the secrets that the server may quote."""
     try:
@@ -136,7 +126,7 @@ def main() -> None:
     options: module_base.Spec = {
         "devices": {"type": "list", "elements": "dict", "required": True, "options": SPEC},
     }
-    module = module_base.api_module(options, DevicesModule)
+    module = module_base.api_module(options, QuietModule)
     module_base.run(module, run, assumed={"enabled": []})
 
 

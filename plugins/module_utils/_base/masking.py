@@ -30,6 +30,20 @@ def for_validation(spec: Spec) -> dict[str, t.Any]:
     return _unmasked(spec, _json_secrets(spec))
 
 
+def nested_list_error(spec: Spec, params: t.Mapping[str, t.Any]) -> str:
+    """Return an error if an option has a list in place of a dictionary. Ansible's own would show its secrets."""
+    for name, option in spec.items():
+        if "options" not in option:
+            continue
+        value = params.get(name)
+        for number, item in enumerate(value if isinstance(value, list) else [value], 1):
+            if isinstance(item, list):
+                return f"item {number} of {name} is a list, and must be a dictionary; the filter flatten may be missing"
+            if isinstance(item, dict) and (error := nested_list_error(option["options"], item)):
+                return error
+    return ""
+
+
 def _json_secrets(spec: Spec) -> list[str]:
     return [name for name, option in spec.items() if option.get("no_log") and option.get("type") == "json"]
 
@@ -53,6 +67,9 @@ class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no
         """Prepare the arguments for Ansible's validation, which decides what is masked."""
         super()._load_params()
         spec = self.argument_spec
+        if error := nested_list_error(spec, self.params):
+            self.params.clear()
+            self.fail_json(msg=error)
         for name in _json_secrets(spec):
             if isinstance(self.params.get(name), (str, list, dict)):
                 self.params[name] = check_type_jsonarg(self.params[name])

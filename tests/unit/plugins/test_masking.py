@@ -130,6 +130,7 @@ def test_the_role_and_its_module_hide_only_secrets(tmp_path: pathlib.Path) -> No
         task("defaults", "holdfast_node", **node),
         task("dictionaries", "holdfast_node", **node, **NODE_OPTIONS),
         task("unknown option", "holdfast_node", **node, **NODE_OPTIONS, seals="{{ seal }}"),
+        task("nested list", "holdfast_node", **node, retry_join=[[{"auto_join": "{{ text }}"}]]),
         task("wrong type", "holdfast_node", **node, **NODE_OPTIONS, audit_log_days="many"),
         {
             "block": [{"ansible.builtin.include_role": {"name": ROLE}, "vars": wrong_variables}],
@@ -143,7 +144,8 @@ def test_the_role_and_its_module_hide_only_secrets(tmp_path: pathlib.Path) -> No
     ]
     role_variables = {f"holdfast_node_{name}": value for name, value in node.items()}
     run = run_plays(tmp_path, plays, **role_variables, holdfast_node_become=False)
-    assert {name for name in failed(run) if not name.startswith("Validating")} == {"unknown option", "wrong type"}
+    refused_tasks = {name for name in failed(run) if not name.startswith("Validating")}
+    assert refused_tasks == {"unknown option", "nested list", "wrong type"}
     assert all(name in run.results["refused"]["msg"] for name in wrong_variables)
     assert "$REDACTED$" not in run.text
     assert "********" not in json.dumps(run.results)
@@ -167,11 +169,15 @@ def test_the_api_modules_hide_only_secrets(lab: Lab, tmp_path: pathlib.Path, mon
 
     monkeypatch.setattr(server, "routed", with_audit)
     missing = str(tmp_path / "production" / "file-2.snap")
+    secret_entry = {"path": "auth/userpass/users/ann", "write_only": {"password": "{{ text }}"}}
     restore = {"state": "restored", "path": missing, "seal": "{{ seal }}", "audit_devices": "{{ devices }}"}
     tasks = [
         task("enable", "audit_devices", devices=["{{ file_device }}"]),
         task("rejected", "audit_devices", devices="{{ devices }}"),
         task("nested list", "audit_devices", devices=["{{ devices }}"]),
+        task("nested entries", "api_objects", objects=[[secret_entry]]),
+        task("entries as text", "api_objects", objects="path: a, write_only: {{ text }}"),
+        task("nested values", "api_objects", objects=[{**secret_entry, "write_only": [secret_entry["write_only"]]}]),
         task("unknown key", "audit_devices", devices=[{"type": "http", "headers": "{{ text }}"}]),
         task("restore", "raft_snapshot", **restore),
         task("empty", "raft_snapshot", **{**restore, "seal": {}, "audit_devices": []}),
@@ -186,6 +192,7 @@ def test_the_api_modules_hide_only_secrets(lab: Lab, tmp_path: pathlib.Path, mon
     assert enabled["file/"]["options"] == FILE_DEVICE["options"]
     assert "audit backend failed test message" in run.results["rejected"]["msg"]
     assert run.results["rejected"]["enabled"] == []
+    assert "item 1 of objects is a list" in run.results["nested entries"]["msg"]
     assert "seals" in run.results["unknown option"]["msg"]
     for name in ("restore", "empty", "text"):
         assert missing in run.results[name]["msg"]
