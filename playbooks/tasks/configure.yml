@@ -15,6 +15,10 @@
     show_policies: "{{ holdfast_config_show_policies | default('') | holdfast.raft.flag(false) }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_configured
+  # A snapshot may be older than the hashes of secrets. The report of a rebuild then warns.
+  failed_when: >-
+    _hf_configured is failed
+    and not (_hf_rebuilt | default(false) and _hf_configured.secrets_refused | default(false))
   run_once: true
 
 - name: Show what was configured

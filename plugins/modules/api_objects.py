@@ -27,7 +27,8 @@ description:
     field C(signed_by), which names another PKI mount or its C(MOUNT/issuer/NAME).
   - A path may begin with a namespace that exists or has an entry below C(sys/namespaces).
   - The token needs permission to read every path, and to write those that differ. With O(objects[].write_only), that
-    includes C(holdfast-config/record). Check mode needs only the permissions to read.
+    includes C(holdfast-config/record) and C(holdfast-config/secret-hashes). Check mode needs only the permissions to
+    read, and says what it has not compared without the latter secret.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -57,9 +58,9 @@ options:
         description:
           - Fields that are secret, or that the server does not return. They are never shown.
           - A value is sent when it has changed, and otherwise only if a write of the object would lose it. To notice
-            changes, the module keeps salted, slow hashes in C(holdfast-config/record).
-          - The first run with an existing object only stores those hashes, unless another of its entries has some.
-          - In a KV secret, and in an entry that generates a key, they work like O(objects[].create_only).
+            changes, the module keeps salted, slow hashes in C(holdfast-config/secret-hashes).
+          - An existing object whose value has no hash is refused, until O(resend) names it.
+          - They are refused in a KV secret, and in an entry that generates a key.
         type: dict
       create_only:
         description:
@@ -98,8 +99,7 @@ options:
     default: []
     version_added: 0.4.0
   resend_write_only:
-    description: Write every object that has O(objects[].write_only) fields, except for those that would generate a new
-      key.
+    description: Write every object that has O(objects[].write_only) fields.
     type: bool
     default: false
   allow_unmount:
@@ -151,6 +151,27 @@ written:
   type: list
   elements: str
   sample: [sys/mounts/apps, auth/userpass/users/ann]
+secrets_sent:
+  description: The paths in RV(written) that were given a declared secret.
+  returned: success, and failure after a change
+  type: list
+  elements: str
+  sample: [auth/userpass/users/ann]
+  version_added: 0.11.0
+not_compared:
+  description: The paths whose secrets were not compared, because the token may not read their hashes. Only check mode
+    has any.
+  returned: success
+  type: list
+  elements: str
+  sample: [auth/userpass/users/ann]
+  version_added: 0.11.0
+secrets_refused:
+  description: Whether the module has failed over O(objects[].write_only) values, or over the permissions for hashes.
+  returned: after such a failure
+  type: bool
+  sample: true
+  version_added: 0.11.0
 deleted:
   description: The paths that were deleted.
   returned: success, and failure after a change
@@ -216,6 +237,7 @@ def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:
     return {
         "changed": bool(changes),
         "written": list(dict.fromkeys(written)),
+        "secrets_sent": [change.entry.path for change in changes if change.entry.present and change.sends_secrets],
         "deleted": [change.entry.path for change in changes if not change.entry.present],
         "diff": [change.diff() for change in changes],
     }
@@ -229,7 +251,7 @@ def obstacles(job: Namespace) -> list[str]:
     except Refused as exc:
         lines.append(f"A real run needs consent: {exc}")
     try:
-        job.check_permissions()
+        job.check_permissions(is_real_run=False)
     except Forbidden as exc:
         lines.append(f"This token could not apply these changes: {exc}")
     return lines
@@ -240,7 +262,21 @@ def counts_of(result: t.Mapping[str, t.Any], entry_count: int, check_mode: bool)
     verb = "would be " if check_mode else ""
     counts = [f"{len(result[action])} {verb}{action}" for action in ("written", "deleted") if result[action]]
     noun = "object" if entry_count == 1 else "objects"
-    return f"configuration: {entry_count} {noun}, {', '.join(counts) or 'all declared fields match'}"
+    unchanged = "all compared fields match" if result["not_compared"] else "all declared fields match"
+    return f"configuration: {entry_count} {noun}, {', '.join(counts) or unchanged}"
+
+
+def about_secrets(result: t.Mapping[str, t.Any], check_mode: bool) -> list[str]:
+    """Return the lines that name the entries whose secrets were sent, or were not compared."""
+    lines = []
+    if result["secrets_sent"]:
+        verb = "would be sent" if check_mode else "sent"
+        lines.append(f"secrets {verb} to: {', '.join(result['secrets_sent'])}")
+    if result["not_compared"]:
+        lines.append(
+            f"secrets not compared, as this token may not read their hashes: {', '.join(result['not_compared'])}"
+        )
+    return lines
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
@@ -275,10 +311,12 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         for warning in job.warnings:
             module_base.warn(module, warning)
     result = outcome(changes if module.check_mode else job.done)
+    result["not_compared"] = job.paths(lambda run: run.partly_compared)
     result["msg"] = counts_of(result, len(wanted), module.check_mode)
     summary = [result["msg"]]
     if module.check_mode:
         summary += obstacles(job)
+    summary += about_secrets(result, module.check_mode)
     if params["show_drift"]:
         result["drift"] = [item._asdict() for item in drift]
         summary += [f"drift: {item.describe()}" for item in drift] or ["drift: none"]
@@ -314,7 +352,7 @@ def main() -> None:
         "wait_timeout": {"type": "int", "default": 60},
     }
     module = module_base.api_module(options, QuietModule)
-    module_base.run(module, run, assumed={"written": [], "deleted": []})
+    module_base.run(module, run, assumed={"written": [], "deleted": [], "secrets_sent": [], "not_compared": []})
 
 
 if __name__ == "__main__":

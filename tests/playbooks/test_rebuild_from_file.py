@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import pathlib
+import re
 import shutil
 
 import pytest
@@ -60,3 +61,32 @@ def test_the_documented_commands_bring_back_the_data_and_the_keys(
         assert client.request("GET", "kv/a").json()["data"] == {"v": "kept"}
         assert client.request("GET", "sys/health?standbyok=true").json()["cluster_id"] == cluster_id
         assert (home / "secrets" / "init.json").read_text() == keys
+
+
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_a_snapshot_without_the_hash_of_a_password_is_rebuilt(
+    program: str, archive: str, tmp_path: pathlib.Path
+) -> None:
+    home, backup = tmp_path / ".holdfast" / "production", tmp_path / "backup"
+    with production(program, archive, tmp_path) as cluster:
+        set_variables(cluster, f"holdfast_home: {home}")
+        cluster.play("build")
+        for directory in ("secrets", "pki"):
+            shutil.copytree(home / directory, backup / directory)
+        token = json.loads((home / "secrets" / "init.json").read_text())["root_token"]
+        client = Api(cluster.url("n1"), token, backup / "pki" / "ca.pem")
+        client.call("sys/auth/userpass", type="userpass")
+        client.call("auth/userpass/users/ann", password="by-hand")
+        cluster.play("decommission", *CONFIRMED)
+
+        def logs_in(password: str) -> bool:
+            return client.request("POST", "auth/userpass/login/ann", {"password": password}).ok
+
+        shutil.copytree(backup, home, dirs_exist_ok=True)
+        set_variables(cluster, "holdfast_config: [{path: auth/userpass/users/ann, write_only: {password: declared}}]")
+        output = cluster.play("rebuild", *CONFIRMED).output
+        assert "WARNING: holdfast_config is not applied yet" in output
+        assert logs_in("by-hand")
+        cluster.play("configure", fails=True)
+        cluster.play("configure", "-e", re.findall(r"run configure with -e ([\w=/]+)", output)[-1])
+        assert (logs_in("declared"), logs_in("by-hand")) == (True, False)

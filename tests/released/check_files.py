@@ -126,14 +126,19 @@ def unfinished_migration(checkout: Path, folder: Path) -> Iterator[str]:
 
 
 def write_only(checkout: Path, folder: Path) -> Iterator[str]:
-    """Check that the recorded hashes still tell a changed password from an unchanged one."""
+    """Check that the recorded hashes still tell a changed password from an unchanged one, once they are moved."""
     with Controller(checkout, folder).stopping_servers() as controller:
         server = controller.client()
 
         def logs_in(name: str, password: str) -> bool:
             return server.ask("POST", f"auth/userpass/login/{name}", {"password": password}).status == 200
 
+        def shows_hashes() -> bool:
+            return b"users/ann" in server.require("GET", "holdfast-config/record").body
+
         controller.play("build")
+        if shows_hashes():
+            yield "the hashes stay where dry runs read them"
         controller.play("configure", holdfast_config=declared_users(ann="first of ann", bob="second of bob"))
         if not logs_in("ann", "chosen by ann"):
             yield "an unchanged password is sent again"

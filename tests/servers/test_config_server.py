@@ -261,13 +261,12 @@ def test_secrets_are_compared_exactly_and_never_shown(server, settles, path):
     assert server.read(path) is None
 
 
-def test_a_write_only_field_is_sent_again_only_on_request(server, apply):
-    for value, resend, stored in (("first", False, "first"), ("second", False, "first"), ("second", True, "second")):
-        result = apply(
-            entry("two/data/once", {"data": {"v": value}}), entry("one/plain", v="1"), resend_write_only=resend
-        )
-        assert server.read("two/data/once")["data"] == {"v": stored}
-    assert result["written"] == ["two/data/once"]
+def test_a_create_only_secret_is_sent_again_only_on_request(server, apply):
+    path = "two/data/once"
+    for value, resend, stored in (("first", [], "first"), ("second", [], "first"), ("second", [path], "second")):
+        result = apply({"path": path, "create_only": {"data": {"v": value}}}, entry("one/plain", v="1"), resend=resend)
+        assert server.read(path)["data"] == {"v": stored}
+    assert result["written"] == result["secrets_sent"] == [path]
 
 
 def test_a_change_by_hand_is_undone_for_every_object(server, settles):

@@ -96,7 +96,7 @@ def test_a_policy_may_start_with_a_byte_order_mark(server: SingleServer) -> None
 
 def test_a_key_that_is_no_longer_declared_leaves_its_secret(server: SingleServer) -> None:
     settles(server, entry("sys/mounts/keys", type="kv-v2"), entry("keys/data/a", data={"old": "1", "new": "2"}))
-    assert not apply(server, entry("keys/data/a", {"data": {"new": "3"}}))["changed"]
+    assert not apply(server, {"path": "keys/data/a", "create_only": {"data": {"new": "3"}}})["changed"]
     settles(server, entry("keys/data/a", data={"new": "2"}))
     assert server.request("GET", "keys/data/a").json()["data"]["data"] == {"new": "2"}
 
@@ -203,7 +203,7 @@ def test_kv_secrets_are_compared_exactly_and_never_shown(server: SingleServer) -
             server,
             *mounts,
             entry("one/a", password=value),
-            entry("two/data/a", {"data": {"k": "x9"}}, data={"v": value}),
+            {**entry("two/data/a", data={"v": value}), "create_only": {"data": {"k": "x9"}}},
         )
         assert not re.search("1200s|20m|x9", json.dumps(result))
     assert server.request("GET", "two/data/a").json()["data"]["data"] == {"v": "20m", "k": "x9"}

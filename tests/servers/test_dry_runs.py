@@ -74,14 +74,20 @@ def test_the_printed_policies_suffice_and_grant_nothing_else(server, warnings):
     reader, writer = tokens_for(server, configuration(), prune=PRUNE)
     for entries in (configuration(), configuration(900, "bob")):
         predicted = apply(server, *entries, prune=PRUNE, check=True, token=reader)
-        assert predicted["diff"] == apply(server, *entries, prune=PRUNE, check=True)["diff"]
+        diffs = apply(server, *entries, prune=PRUNE, check=True)["diff"]
+        assert predicted["diff"] == [diff for diff in diffs if diff["after_header"] not in predicted["not_compared"]]
         assert predicted["summary"][1].startswith("This token could not apply these changes: permission denied")
-        assert len(apply(server, *entries, prune=PRUNE, check=True, token=writer)["summary"]) == 1
+        _counts, line = apply(server, *entries, prune=PRUNE, check=True, token=writer)["summary"]
+        assert line.startswith("secrets would be sent to: ")
         with pytest.raises(ModuleFailed, match="Nothing was configured: permission denied"):
             apply(server, *entries, prune=PRUNE, token=reader)
         settles(server, *entries, prune=PRUNE, token=writer)
         result = apply(server, *entries, prune=PRUNE, check=True, token=reader, show_drift=True)
-        assert result["summary"] == [f"configuration: {len(entries)} objects, all declared fields match", "drift: none"]
+        assert result["summary"] == [
+            f"configuration: {len(entries)} objects, all compared fields match",
+            "secrets not compared, as this token may not read their hashes: auth/userpass/users/ann",
+            "drift: none",
+        ]
         server.call("auth/approle/role/stale", token_ttl=5)
         server.call("apps/data/old/stale", data={"a": "b"})
     assert [text for text in warnings if "token" in text] == []
@@ -92,6 +98,7 @@ def test_the_printed_policies_suffice_and_grant_nothing_else(server, warnings):
     for path in ("apps/data/web", "apps/data/other", "auth/userpass/users/bob", "pki/issue/web", "sys/mounts/other"):
         assert capabilities(reader, path) == ["deny"], path
         assert sorted(capabilities(writer, path)) == (["create", "update"] if path == "apps/data/web" else ["deny"])
+    assert capabilities(reader, "holdfast-config/secret-hashes") == ["deny"]
     assert not {"create", "update", "delete"} & set(server.read(f"sys/policies/acl/{READING}")["policy"].split('"'))
     with pytest.raises(ModuleFailed, match=r"no policy can name only apps/data/a\*"):
         apply(server, entry("apps/data/a*", data={"a": 1}), check=True, show_policies=True)
@@ -206,6 +213,15 @@ if IS_OPENBAO:
             server.call("team/sys/mounts/extra", type="kv")
             result = apply(server, *entries, check=True, show_drift=True, token=reader)
             assert [item["path"] for item in result["drift"]] == ["team/sys/mounts/extra"]
+
+            server.call("team/sys/auth/userpass", type="userpass")
+            user = entry("team/auth/userpass/users/ann", {"password": PASSWORD})
+            server.call(user["path"], password="by-hand")
+            with pytest.raises(ModuleFailed, match=f"resend_only={user['path']}$"):
+                apply(server, user)
+            assert apply(server, user, resend=[user["path"]])["secrets_sent"] == [user["path"]]
+            reader, _writer = tokens_for(server, [user])
+            assert apply(server, user, check=True, token=reader)["not_compared"] == [user["path"]]
 
 
 def test_many_objects_are_read_once_and_give_the_same_results(server, monkeypatch):

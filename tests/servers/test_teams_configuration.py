@@ -132,7 +132,7 @@ def test_an_entry_settles_in_every_type_of_mount_and_its_change_is_noticed(serve
             changed += [entry(path, WRITE_ONLY.get(kind), **data | change)] if change else []
     person = entry("identity/entity/name/privileged", metadata={"privileged": True})
     result = settles(server, *mounts, *first, person)
-    assert PASSWORD not in json.dumps([result, read(server, "holdfast-config/record")])
+    assert PASSWORD not in json.dumps([result, read(server, "holdfast-config/secret-hashes")])
     assert settles(server, *changed)["written"] == [one["path"] for one in changed]
     assert settles(server, *first, person)["written"] == [
         one["path"] for one in changed if one not in leftovers(first, changed)
@@ -439,19 +439,16 @@ def test_the_playbooks_make_the_round_trip_of_the_manual(tmp_path: pathlib.Path)
 if LIVE:
 
     @pytest.mark.live
-    def test_a_generated_key_is_replaced_only_if_its_entry_is_named(
-        tmp_path: pathlib.Path, warnings: list[str]
-    ) -> None:
+    def test_a_generated_key_is_replaced_only_if_its_entry_is_named(tmp_path: pathlib.Path) -> None:
         mounts = [entry(f"sys/mounts/{name}", type=name.rstrip("2")) for name in ("ssh", "ssh2", "totp")]
         key = {"generate": True, "issuer": "a", "account_name": "b"}
         keys = [
-            entry("ssh/config/ca", {"generate_signing_key": True, "key_type": "ed25519"}),
+            {"path": "ssh/config/ca", "create_only": {"generate_signing_key": True, "key_type": "ed25519"}},
             entry("ssh2/config/ca", key_type="ed25519"),
         ]
         with SingleServer(LIVE, tmp_path) as server:
             settles(server, *mounts, *keys, entry("totp/keys/a", **key))
             assert not apply(server, *keys, resend_write_only=True)["changed"]
-            assert "ssh/config/ca is not sent again" in warnings[-1]
             with pytest.raises(ModuleFailed, match="totp/keys/a differs in issuer"):
                 apply(server, entry("totp/keys/a", **key | {"issuer": "c"}))
             with pytest.raises(ModuleFailed, match="ssh2/config/ca differs in key_type"):

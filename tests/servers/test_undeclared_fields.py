@@ -285,7 +285,9 @@ def test_single_sign_on_does_not_lose_its_secret(server, warnings, provider, nam
     for check in (True, False):
         with pytest.raises(ModuleFailed, match=r"Nothing was configured.*oidc_client_secret cannot be read"):
             apply(server, entry(path, **data, default_role="r"), check=check)
-    settles(server, entry(path, {"oidc_client_secret": PASSWORD}, **data, default_role="r"))
+    declared = entry(path, {"oidc_client_secret": PASSWORD}, **data, default_role="r")
+    apply(server, declared, resend=[path])
+    assert not apply(server, declared)["changed"]
     assert server.read(path)["bound_issuer"] == "kept"
     if server.program == HOLDFAST:  # The others have no client without a secret.
         settles(server, entry(path, {"oidc_client_secret": ""}, **data, default_role="other"))
@@ -313,7 +315,8 @@ def test_stored_fields_do_not_complete_an_entry_that_would_erase_a_secret(server
     before = stored(server, path)
     with pytest.raises(ModuleFailed, match=r"token_reviewer_jwt cannot be read.*add it to write_only"):
         apply(server, entry(path, issuer="other"))
-    settles(server, entry(path, secret, issuer="other"))
+    apply(server, entry(path, secret, issuer="other"), resend=[path])
+    assert not apply(server, entry(path, secret, issuer="other"))["changed"]
     assert stored(server, path) == before | {"issuer": "other"}
     with pytest.raises(ModuleFailed, match="token_reviewer_jwt cannot be read"):
         apply(server, entry(path, kubernetes_host="https://127.0.0.1:2", kubernetes_ca_cert=certificate))

@@ -3,8 +3,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import json
+import re
+import shlex
 
 import bcrypt
 import pytest
@@ -14,7 +17,13 @@ from framework.products import LIVE
 from framework.single_server import HOLDFAST, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import OutcomeUnknown
-from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import record, slow_hash, writing
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure import (
+    record,
+    slow_hash,
+    write_only,
+    writing,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.client import ConfigClient
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
 server = configurations.server
@@ -48,7 +57,18 @@ def set_password(server, name, password):
 
 
 def recorded(server):
-    return json.loads(server.read(record.PATH)["write_only"])
+    return json.loads(server.read(record.PRIVATE_PATH)["write_only"])
+
+
+def shows_slow_hashes(server):
+    return bool(re.search("[0-9a-f]{16}:[0-9a-f]{32}", json.dumps(server.read(record.PATH))))
+
+
+def store_as_released(server, **tables):
+    """Replace the record with one as version 0.10.0 stored it, as the restore of an older snapshot does."""
+    salt = (server.read(record.PATH) or {}).get("salt", "salt")
+    server.call(record.PRIVATE_PATH, "DELETE")
+    server.call(record.PATH, salt=salt, **{name: json.dumps(table) for name, table in tables.items()})
 
 
 def token_with(server, rules):
@@ -59,8 +79,9 @@ def token_with(server, rules):
 
 def test_a_changed_value_is_sent_and_an_unchanged_one_is_not(server, warnings):
     settles(server, user("ann", PASSWORD), user("bob", PASSWORD))
-    result = settles(server, user("ann", OTHER), user("bob", PASSWORD))
-    assert result["written"] == ["auth/userpass/users/ann"]
+    result = settles(server, user("ann", OTHER), user("bob", PASSWORD, token_ttl=60))
+    assert result["secrets_sent"] == ["auth/userpass/users/ann"]
+    assert result["summary"] == ["configuration: 2 objects, 2 written", "secrets sent to: auth/userpass/users/ann"]
     assert result["diff"][0]["after"] == "state: present\npassword: (hidden, written)\n"
     assert (logs_in(server, "ann", OTHER), logs_in(server, "ann", PASSWORD)) == (True, False)
 
@@ -77,7 +98,9 @@ def test_a_changed_value_is_sent_and_an_unchanged_one_is_not(server, warnings):
 def test_a_password_is_sent_again_after_a_hash_has_replaced_it(server):
     password_hash = bcrypt.hashpw(OTHER.encode(), bcrypt.gensalt(5, b"2a")).decode()
     hashed = entry("auth/userpass/users/tom", {"password_hash": password_hash})
-    for declared, password in [(user("tom", PASSWORD), PASSWORD), (hashed, OTHER)] * 2:
+    settles(server, user("tom", PASSWORD))
+    apply(server, hashed, resend=[hashed["path"]])
+    for declared, password in [(user("tom", PASSWORD), PASSWORD), (hashed, OTHER)]:
         settles(server, declared)
         assert logs_in(server, "tom", password)
 
@@ -109,27 +132,144 @@ def test_the_values_of_one_entry_change_separately(server):
     assert server.read("auth/approle/role/two/role-id")["role_id"] == "next-id"
 
 
-def test_the_first_run_of_each_configuration_sends_nothing_and_says_so_once(server, warnings):
+def test_an_existing_object_without_a_hash_is_refused_until_one_way_is_chosen(server, warnings):
+    settles(server, user("ed", PASSWORD), entry("auth/approle/role/added"))
     for name in ("cy", "di"):
         server.call(f"auth/userpass/users/{name}", password=OWN)
-    assert not apply(server, user("cy", PASSWORD), check=True)["changed"]
-    assert not apply(server, user("cy", PASSWORD))["changed"]
-    settles(server, user("di", PASSWORD, token_ttl=60))
-    assert not apply(server, user("cy", PASSWORD), user("di", PASSWORD))["changed"]
-    assert logs_in(server, "cy", OWN)
+    others = [user("ed", OTHER), user("cy", PASSWORD), entry("auth/approle/role/added", {"role_id": "added-id"})]
+    hashes = recorded(server)
+    for check in (True, False):
+        with pytest.raises(ModuleFailed, match=r"Nothing was configured.*users/cy, .*role/added, .*users/di\."):
+            apply(server, *others, user("di", PASSWORD), check=check)
+    assert recorded(server) == hashes
+    assert logs_in(server, "ed", PASSWORD)
+
+    entries = [*others, initial("auth/userpass/users/di", {"password": PASSWORD})]
+    with pytest.raises(ModuleFailed) as failure:
+        apply(server, *entries)
+    assert failure.value.result["secrets_refused"]
+    paths = failure.value.result["msg"].partition("-e holdfast_config_resend_only=")[2].split(",")
+    apply(server, *entries, resend=paths)
+    assert not apply(server, *entries)["changed"]
+    assert (logs_in(server, "cy", PASSWORD), logs_in(server, "cy", OWN)) == (True, False)
     assert logs_in(server, "di", OWN)
-    assert [text.split()[4] for text in warnings] == ["auth/userpass/users/cy"] * 2 + ["auth/userpass/users/di"] * 2
-    assert "-e holdfast_config_resend_only=PATH" in warnings[0]
-
-    settles(server, user("cy", OTHER), user("di", PASSWORD))
-    assert logs_in(server, "cy", OTHER)
-
-
-def test_a_value_that_is_added_to_a_known_configuration_is_sent(server, warnings):
-    settles(server, user("ed", PASSWORD), entry("auth/approle/role/added"))
-    settles(server, user("ed", PASSWORD), entry("auth/approle/role/added", {"role_id": "added-id"}))
     assert server.read("auth/approle/role/added/role-id")["role_id"] == "added-id"
     assert warnings == []
+
+
+def test_the_printed_variable_carries_any_path(server):
+    path = "identity/entity/name/Ann's team, east"
+    server.call(path, policies=["old"])
+    declared = entry(path, {"policies": ["new"]})
+    with pytest.raises(ModuleFailed) as failure:
+        apply(server, declared)
+    (argument,) = shlex.split(failure.value.result["msg"].partition(" -e ")[2])
+    apply(server, declared, resend=json.loads(argument)["holdfast_config_resend_only"])
+    assert server.read(path)["policies"] == ["new"]
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True])
+def test_released_hashes_are_moved_and_keep_their_meaning(server, monkeypatch, warnings, is_interrupted):
+    apply(server, user("lou", PASSWORD), user("max", PASSWORD), resend_write_only=True)
+    set_password(server, "lou", OWN)
+    store_as_released(server, write_only=recorded(server))
+    entries = [user("lou", PASSWORD), user("max", OTHER)]
+    assert apply(server, *entries, check=True)["written"] == ["auth/userpass/users/max"]
+    assert shows_slow_hashes(server)
+
+    if is_interrupted:
+        put = ConfigClient.put
+
+        def put_only_the_first(client, path, *arguments, **options):
+            if path == record.PATH:
+                raise OutcomeUnknown("no response")
+            return put(client, path, *arguments, **options)
+
+        with monkeypatch.context() as patch:
+            patch.setattr(ConfigClient, "put", put_only_the_first)
+            with pytest.raises(ModuleFailed, match="no response"):
+                apply(server, *entries)
+    assert settles(server, *entries)["written"] == ["auth/userpass/users/max"]
+    assert (logs_in(server, "lou", OWN), logs_in(server, "max", OTHER)) == (True, True)
+    assert not shows_slow_hashes(server)
+    assert warnings == []
+
+
+def test_a_run_without_secrets_moves_the_hashes_or_warns(server, warnings):
+    apply(server, user("ned", PASSWORD))
+    hashes = recorded(server)
+    store_as_released(server, write_only=hashes)
+    released_token = token_with(server, dict.fromkeys(("auth/*", record.PATH), ("create", "read", "update")))
+    settles(server, entry("auth/approle/role/noted", bound_cidr_list="10.0.0.0/8"), token=released_token)
+    assert "must be moved" in warnings[-1]
+    assert not apply(server)["changed"]
+    assert recorded(server) == hashes
+    assert not shows_slow_hashes(server)
+
+
+def test_a_value_must_match_the_hashes_of_both_releases(server):
+    settles(server, user("oz", PASSWORD), user("pat", PASSWORD))
+    set_password(server, "oz", OWN)
+    set_password(server, "pat", OTHER)
+    passwords = {"oz": PASSWORD, "pat": OTHER}
+    hashes = {f"auth/userpass/users/{name}": {"password": slow_hash.of(value)} for name, value in passwords.items()}
+    server.call(record.PATH, **{**(server.read(record.PATH) or {}), "write_only": json.dumps(hashes)})
+    assert settles(server, user("oz", PASSWORD), user("pat", PASSWORD))["written"] == ["auth/userpass/users/pat"]
+    assert (logs_in(server, "oz", OWN), logs_in(server, "pat", PASSWORD)) == (True, True)
+
+
+@pytest.mark.parametrize("is_slow", [True, False], ids=["0.10.0", "0.9.0"])
+def test_the_hash_of_a_secret_in_data_is_hidden_from_readers_too(server, monkeypatch, is_slow):
+    declared = entry(f"identity/entity/name/normalised-{is_slow}", metadata={"api_token": "s3cret", "is_new": True})
+    with monkeypatch.context() as patch:
+        if not is_slow:
+            patch.setattr(record, "_is_secret", lambda _change, _name: False)
+        settles(server, declared)
+    forms = json.loads(server.read(record.PRIVATE_PATH if is_slow else record.PATH)["hashes"])
+    store_as_released(server, hashes=forms)
+    assert not apply(server, declared)["changed"]
+    assert forms[declared["path"]]["metadata"] not in json.dumps(server.read(record.PATH))
+    assert not apply(server, declared)["changed"]
+    reader = token_with(server, {"identity/*": ["read"], record.PATH: ["read"]})
+    result = apply(server, declared, token=reader, check=True)
+    assert (result["changed"], result["not_compared"]) == (False, [declared["path"]])
+
+
+@pytest.mark.parametrize("moment", ["before its mark", "before its write", "after its write"])
+@pytest.mark.parametrize("password", [PASSWORD, OTHER], ids=["unchanged", "changed"])
+@pytest.mark.parametrize("other_fails", [False, True])
+def test_overlapping_runs_leave_no_wrong_hash(server, monkeypatch, moment, password, other_fails):
+    path = "auth/userpass/users/quin"
+    apply(server, user("quin", PASSWORD))
+    owner, name = (write_only.WriteOnlyValues, "begin") if moment == "before its mark" else (writing.Write, "send")
+    original = getattr(owner, name)
+    send = writing.Write.send
+
+    def send_and_lose_the_response(write):
+        send(write)
+        raise OutcomeUnknown("no response")
+
+    def run_the_other():
+        with monkeypatch.context() as patch, contextlib.suppress(ModuleFailed):
+            patch.setattr(owner, name, original)
+            if other_fails:
+                patch.setattr(writing.Write, "send", send_and_lose_the_response)
+            apply(server, user("quin", OWN))
+
+    def overlapped(instance):
+        if moment != "after its write":
+            run_the_other()
+        original(instance)
+        if moment == "after its write":
+            run_the_other()
+
+    with monkeypatch.context() as patch:
+        patch.setattr(owner, name, overlapped)
+        with pytest.raises(ModuleFailed, match="another run has worked on"):
+            apply(server, user("quin", password), resend=[path])
+    assert not slow_hash.is_one(recorded(server)[path]["password"])
+    settles(server, user("quin", password))
+    assert logs_in(server, "quin", password)
 
 
 def test_a_path_that_would_lose_its_secret_gets_it_again(server, warnings):
@@ -168,15 +308,35 @@ def test_a_create_only_value_is_sent_once(server, warnings):
     assert warnings == []
 
 
-@pytest.mark.parametrize("key", ["write_only", "create_only"])
-def test_a_kv_secret_keeps_the_values_that_it_was_created_with(server, key):
+@pytest.mark.parametrize(
+    ("path", "values"),
+    [
+        ("one/never", {"password": PASSWORD}),
+        ("two/data/never", {"data": {"password": PASSWORD}}),
+        ("transit/keys/never", {"exportable": True}),
+        ("ssh/config/ca", {"generate_signing_key": True}),
+    ],
+)
+def test_write_only_is_refused_where_a_change_would_not_be_sent(server, path, values):
+    engines = [entry(f"sys/mounts/{name}", type=name) for name in ("transit", "ssh")]
+    for check in (True, False):
+        with pytest.raises(ModuleFailed, match=f"cannot have write_only: {path}.*create_only") as failure:
+            apply(server, *engines, entry(path, values), check=check)
+        assert failure.value.result["secrets_refused"]
+    assert server.read(path) is None
+    assert "transit/" not in server.read("sys/mounts")
+
+
+def test_a_kv_secret_keeps_the_values_that_it_was_created_with(server):
+    key = "create_only"
+
     def secrets(password, port):
         return (
             {"path": f"one/{key}", "data": {"port": port}, key: {"password": password}},
             {"path": f"two/data/{key}", "data": {"data": {"port": port}}, key: {"data": {"password": password}}},
         )
 
-    settles(server, *secrets(PASSWORD, 1))
+    assert len(settles(server, *secrets(PASSWORD, 1))["secrets_sent"]) == 2
     assert not apply(server, *secrets(OTHER, 1))["changed"]
     settles(server, *secrets(OTHER, 2))
     assert server.read(f"one/{key}") == server.read(f"two/data/{key}")["data"] == {"password": PASSWORD, "port": 2}
@@ -202,6 +362,16 @@ def test_a_secret_that_is_stored_differently_fails_the_run(server, monkeypatch, 
         apply(server, initial(path, fields(PASSWORD)))
     assert failure.value.result["written"] == [path]
     assert OTHER not in json.dumps(failure.value.result)
+
+
+def test_an_existing_mount_without_a_hash_can_be_sent_its_values(server):
+    server.call("sys/mounts/by-hand", type="kv", description="old")
+    declared = entry("sys/mounts/by-hand", {"description": "new"}, type="kv")
+    with pytest.raises(ModuleFailed, match=r"resend_only=sys/mounts/by-hand$"):
+        apply(server, declared)
+    apply(server, declared, resend=[declared["path"]])
+    assert server.read("sys/mounts")["by-hand/"]["description"] == "new"
+    assert not apply(server, declared)["changed"]
 
 
 def test_a_mount_gets_its_changed_values(server):
@@ -261,12 +431,14 @@ def test_the_record_has_only_salted_slow_hashes_of_existing_objects(server, monk
 def test_a_token_that_cannot_use_the_record_writes_nothing(server, granted, missing):
     apply(server, user("ivy", PASSWORD))
     everything = ("create", "read", "update")
-    token = token_with(server, {"auth/*": everything, record.PATH: granted})
-    with pytest.raises(ModuleFailed, match=f"Nothing was configured.*allows to {missing} holdfast-config/record"):
+    token = token_with(server, {"auth/*": everything, record.PATH: everything, record.PRIVATE_PATH: granted})
+    message = f"allows to {missing} {record.PRIVATE_PATH}"
+    with pytest.raises(ModuleFailed, match=f"Nothing was configured.*{message}") as failure:
         apply(server, entry("auth/approle/role/earlier"), user("ivy", OTHER), token=token)
+    assert failure.value.result["secrets_refused"]
     if "read" in granted:
         summary = apply(server, user("ivy", OTHER), token=token, check=True)["summary"]
-        assert "allows to update holdfast-config/record" in summary[1]
+        assert message in summary[1]
     assert not server.read("auth/approle/role/earlier")
     assert logs_in(server, "ivy", PASSWORD)
 
@@ -275,13 +447,18 @@ def test_the_documented_permissions_suffice(server, warnings):
     server.request("DELETE", record.MOUNT_PATH)
     rules = {"auth/*": ("create", "read", "update")}
     settles(server, initial("auth/userpass/users/jo", {"password": PASSWORD}), token=token_with(server, rules))
-    rules[record.PATH] = ("create", "read", "update")
+    rules[record.PATH] = rules[record.PRIVATE_PATH] = ("create", "read", "update")
     with pytest.raises(ModuleFailed, match=r"Nothing was configured.*allows to update sys/mounts/holdfast-config"):
         apply(server, user("kim", PASSWORD), token=token_with(server, rules))
     settles(server, user("kim", PASSWORD), token=token_with(server, {**rules, record.MOUNT_PATH: ["update"]}))
     settles(server, user("kim", OTHER), token=token_with(server, rules))
     only_read = token_with(server, {"auth/*": ["read"], record.PATH: ["read"]})
-    assert not apply(server, user("kim", OTHER), token=only_read)["changed"]
+    assert apply(server, user("kim", PASSWORD), token=only_read, check=True)["summary"] == [
+        "configuration: 1 object, all compared fields match",
+        "secrets not compared, as this token may not read their hashes: auth/userpass/users/kim",
+    ]
+    with pytest.raises(ModuleFailed, match=f"Nothing was configured.*allows to read {record.PRIVATE_PATH}"):
+        apply(server, user("kim", PASSWORD), token=only_read)
     assert warnings == []
 
 
@@ -317,8 +494,9 @@ def test_no_diff_or_message_shows_a_declared_or_stored_secret(server, warnings):
     text = json.dumps([results, warnings, failure.value.result, conflict.value.result])
     assert "credential" not in text
     assert "role_id: (hidden, written)" in text
-    forms = json.loads(server.read(record.PATH)["hashes"])
-    assert server.program == HOLDFAST or ":" in forms["totp/keys/a"]["url"], "a secret needs a slow hash"
+    assert not shows_slow_hashes(server)
+    if server.program != HOLDFAST:
+        assert slow_hash.is_one(json.loads(server.read(record.PRIVATE_PATH)["hashes"])["totp/keys/a"]["url"])
 
 
 @pytest.mark.parametrize("secret", ['credential"1', "credential\\'2", "credential\n", 'credential"ü'])

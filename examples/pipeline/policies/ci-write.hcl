@@ -7,7 +7,8 @@ path "auth/ci/config"     { capabilities = ["create", "update"] }
 path "auth/+/role/+"      { capabilities = ["create", "update", "delete"] }
 path "pki/roles/+"        { capabilities = ["create", "update", "delete"] }
 
-path "holdfast-config/record" { capabilities = ["create", "update"] }
+path "holdfast-config/record"        { capabilities = ["create", "update"] }
+path "holdfast-config/secret-hashes" { capabilities = ["create", "read", "update"] }
 
 # applications.yml
 path "auth/approle/role/+/role-id"          { capabilities = ["read"] }

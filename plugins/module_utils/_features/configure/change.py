@@ -27,6 +27,8 @@ class Change:
     and `unsent` those of `write_only` whose values the object lacks. If `secret` is true, no value of the object may be
     shown, and otherwise none of those in `hidden`. `reset` has the earlier values of the undeclared fields that the
     write has not kept. `fixed` has the actual values that differ, but that only a new key could change.
+    `is_partly_compared` means that the token may not read the hashes of its secrets. `repeats_stored` means that the
+    entry's uncompared values are those that the object already has.
     """
 
     entry: Entry
@@ -37,6 +39,8 @@ class Change:
     fixed: Fields = dataclasses.field(default_factory=dict, repr=False)
     hidden: t.Collection[str] = ()
     unsent: t.Collection[str] = ()
+    is_partly_compared: bool = False
+    repeats_stored: bool = False
 
     @property
     def is_due(self) -> bool:
@@ -44,6 +48,14 @@ class Change:
         if not self.entry.present:
             return self.actual is not None
         return self.actual is None or bool(self.fields) or bool(self.unsent)
+
+    @property
+    def sends_secrets(self) -> bool:
+        """Return whether the write gives the object a value from the entry that is never shown."""
+        if self.entry.uncompared and not self.repeats_stored:
+            return True
+        names = self.entry.data if self.actual is None else self.fields
+        return any(map(self.hides, names))
 
     def hides(self, name: str) -> bool:
         """Return whether neither the declared nor the stored value of a field may be shown."""

@@ -14,7 +14,7 @@ from ..._base import kv
 from ..._base.errors import Forbidden, NotFound, RaftError
 from ..._base.waiter import Waiter
 from ..._http.client import Client
-from . import entries, mounts, permissions, pruning
+from . import entries, mounts, permissions, pruning, write_only
 from .change import Change
 from .client import ConfigClient
 from .drift import Drift
@@ -56,8 +56,20 @@ class Namespace:
             changes += [_below(name, change) for change in child.done]
         return changes
 
+    def paths(self, of_run: t.Callable[[Run], t.Iterable[str]]) -> list[str]:
+        """Return the paths that a function gives for the run of each namespace."""
+        paths = list(of_run(self._run)) if self._run else []
+        for name, child in self._children.items():
+            paths += [f"{name}/{path}" for path in child.paths(of_run)]
+        return paths
+
     def plan(self) -> list[Change]:
         """Return the changes that are due. Raise RaftError if one of them cannot be made."""
+        changes = self._plan()
+        write_only.check_recorded(self.paths(lambda run: run.unrecorded))
+        return changes
+
+    def _plan(self) -> list[Change]:
         secrets = {entry.path: entry.secrets for entry in self._wanted.entries}
         client = ConfigClient(self._leader.url, self._leader.settings, self._warnings, secrets)
         table = mounts.read_table(client)
@@ -79,7 +91,7 @@ class Namespace:
             child = Namespace(Client(client.url, settings), self._waiter, part)
             self._children[name] = child
             with _naming(name):
-                child_changes = child.plan() if name in existing else _all_new(part)
+                child_changes = child._plan() if name in existing else _all_new(part)
             changes += [_below(name, change) for change in child_changes]
         return changes
 
@@ -91,13 +103,15 @@ class Namespace:
             with _naming(name):
                 child.check_confirmed()
 
-    def check_permissions(self) -> None:
-        """Raise Forbidden if the token may not make a planned change."""
+    def check_permissions(self, is_real_run: bool = True) -> None:
+        """Raise Forbidden if the token may not make a planned change, or may not compare secrets in a real run."""
         if self._run:
             self._run.check_permissions(self._changes)
+            if is_real_run:
+                self._run.check_compared()
         for name, child in self._children.items():
             with _naming(name):
-                child.check_permissions()
+                child.check_permissions(is_real_run)
 
     def needs(self) -> list[permissions.Need]:
         """Return all permissions that the configuration can need."""

@@ -97,7 +97,7 @@ def check(entry: Entry, table: mounts.Table) -> None:
         )
     if version == 2 and rest.startswith("data/") and entry.present and not isinstance(entry.body.get("data"), dict):
         raise RaftError(
-            f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: write_only: {{data: {{KEY: "
+            f"{entry.path} is a KV version 2 secret, whose keys go one level deeper: create_only: {{data: {{KEY: "
             "VALUE}}"
         )
     if entry.create_only and table.get(prefix, {}).get("type") == "approle" and rest.count("/") > 1:

@@ -58,6 +58,7 @@ def of(wanted: Configuration, table: mounts.Table) -> list[Need]:
     for path in ("sys/mounts", "sys/auth", record.PATH):
         needs.to_compare(path, "read")
     needs.to_change(record.PATH, *WRITES)
+    needs.to_change(record.PRIVATE_PATH, "read", *WRITES)
     needs.to_change(record.MOUNT_PATH, "update")
     for entry in wanted.entries:
         if entry.is_mount:

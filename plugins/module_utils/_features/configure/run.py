@@ -22,8 +22,8 @@ from .change import Change
 from .client import BulkClient, ConfigClient
 from .entries import POLICIES, Configuration, Entry, suggestion
 from .new_ca import NewCa
-from .record import Record
-from .write_only import WriteOnlyValues
+from .record import MOUNT, MOVE_REASON, PRIVATE_PATH, Record
+from .write_only import WriteOnlyValues, check_place
 
 CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
 BULK_FROM = 100  # With this many objects, the reads take most of a run's processor time.
@@ -40,7 +40,8 @@ class Run:
     """One application of a configuration to one namespace, whose mounts are in `table`.
 
     Call `plan`, the two checks, and then `write` and `delete` unless in check mode. `done` lists the changes that were
-    made, also after an error.
+    made, also after an error. After `plan`, `unrecorded` and `partly_compared` name the objects of which it is unknown
+    whether they have their secrets: because they have no hashes, or because the token may not read those.
     """
 
     def __init__(self, client: ConfigClient, waiter: Waiter, wanted: Configuration, table: mounts.Table) -> None:
@@ -52,6 +53,8 @@ class Run:
         self.prune = wanted.prune
         self.warnings = client.warnings
         self.done: list[Change] = []
+        self.unrecorded: list[str] = []
+        self.partly_compared: list[str] = []
         self.future_table = mounts.after(table, wanted.entries)
         self._record = Record(client, table)
         self._values = WriteOnlyValues(self._record, wanted, table)
@@ -61,11 +64,10 @@ class Run:
 
     def plan(self) -> list[Change]:
         """Return the changes that are due, in their order. Raise RaftError if one of them cannot be made."""
-        paths = [entry.path for entry in self._objects if entry.present]
+        paths = [entry.path for entry in self.entries if entry.present]
         if unknown := [path for path in self.wanted.resend if path not in paths]:
             raise RaftError(
-                f"{unknown[0]} cannot be sent again, because no entry below a mount has that "
-                f"path{suggestion(unknown[0], paths)}"
+                f"{unknown[0]} cannot be sent again, because no entry has that path{suggestion(unknown[0], paths)}"
             )
         for entry in self._mounts:
             misplaced.check_mount(entry)
@@ -78,6 +80,7 @@ class Run:
         self._check_names(future)
         identity.check(self.client, self._objects, future)
         self._check_absent()
+        check_place(self.entries, future)
         self._values.compare(future)
         comparisons = [self._compare_mount(entry) for entry in self._mounts]
         mount_changes = [change for change in comparisons if change.is_due]
@@ -92,8 +95,18 @@ class Run:
         for change in changes:
             writing.check_keeps_secret(change, future)
             writing.check_password(change, future)
-        self.warnings += self._values.plan(changes)
+        self._values.plan(changes)
+        for change in (*(mounts.compare(entry, self._table) for entry in self._mounts), *self._comparisons):
+            if self._values.is_unrecorded(change):
+                self.unrecorded.append(change.entry.path)
+            if self._values.is_partly_compared(change):
+                self.partly_compared.append(change.entry.path)
         return changes
+
+    def check_compared(self) -> None:
+        """Raise Forbidden if the token may not read the hashes of declared secrets. A dry run goes on without them."""
+        if self.partly_compared:
+            self._record.require(f"the secrets of {self.partly_compared[0]} must be compared with {PRIVATE_PATH}")
 
     def check_confirmed(self, changes: t.Sequence[Change]) -> None:
         """Raise Refused if the changes would delete the data of a mount or a namespace without consent."""
@@ -134,8 +147,9 @@ class Run:
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""
-        self._values.begin()
+        self._protect_hashes()
         with self._recording():
+            self._values.begin()
             due = changes
             if self._write_mounts(changes):  # A new mount may come with objects, such as its default settings.
                 due = self._due_objects(self._table)
@@ -148,6 +162,16 @@ class Run:
                     self._write(change)
         if self.done:
             self._verify()
+
+    def _protect_hashes(self) -> None:
+        """Let the next save of the record hide the hashes of secrets that earlier versions have stored, or warn."""
+        if MOUNT not in self._table:
+            return
+        if self._record.is_readable():
+            for change in self._comparisons:
+                self._record.protect(change)
+        elif self._record.exposes_secrets():
+            self.warnings.append(f"{MOVE_REASON}, which this token may not read. See docs/use/configure.md#permissions")
 
     def _write_mounts(self, changes: t.Sequence[Change]) -> bool:
         """Enable and tune the mounts among `changes`, and return whether there are any."""
@@ -305,10 +329,6 @@ class Run:
             )
         if change.fixed:
             raise Refused(f"{change.fixed_differences()}. Declare those values instead. {REPLACE_ADVICE}")
-        if self.wanted.resend_all and entry.write_only:
-            self.warnings.append(
-                f"{entry.path} is not sent again, because that would generate a new key. {REPLACE_ADVICE}"
-            )
         return False
 
     def _compare(self, client: Client, entry: Entry, table: mounts.Table) -> Change:

@@ -21,8 +21,17 @@ def of(value: object) -> str:
 
 def matches(known: str, value: object) -> bool:
     """Return whether `known` is a hash of `value`."""
-    salt, separator, _digest = known.partition(":")
-    return bool(separator) and known == _hash(value, salt)
+    return all(is_one(part) and part == _hash(value, part.partition(":")[0]) for part in known.split(" "))
+
+
+def is_one(text: str) -> bool:
+    """Return whether a text has the form of a slow hash."""
+    return ":" in text
+
+
+def both(first: str, second: str) -> str:
+    """Return a hash that matches only a value which both of these match."""
+    return " ".join(dict.fromkeys([*first.split(" "), *second.split(" ")]))
 
 
 def _hash(value: object, salt: str) -> str:

@@ -4,15 +4,20 @@
 
 """The choice of the write-only and create-only values that a run sends (docs/decisions/0028).
 
-The record has a hash of each write-only value that an object was given. Before a new value is sent, its hash is
-replaced by UNKNOWN, so that the next run sends it again if this one is interrupted.
+The record has a hash of each write-only value that a run has sent to an object, and of no other. Before a value is
+sent, its hash is replaced by a mark of this run. So the next run sends it again if this one is interrupted, and runs
+that overlap notice each other.
 """
 
 from __future__ import annotations
 
 import contextlib
 import dataclasses
+import json
 import os
+import re
+import secrets
+import shlex
 import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
@@ -20,11 +25,9 @@ from ..._base import kv
 from ..._base.errors import ApiError, Refused
 from . import mounts, objects, secret_fields, slow_hash, undeclared, writing
 from .change import Change
-from .entries import Configuration, Entry, Fields, merged
-from .record import Hashes, Record, write_only_reason
+from .entries import Configuration, Entry, Fields
+from .record import ALL, MOVE_REASON, UNKNOWN, Hashes, Record, write_only_reason
 
-UNKNOWN = ""  # It matches no value.
-ALL = "*"  # The hash of all values of an entry that has several. With it, an unchanged entry costs only one hash.
 # Objects that keep their secrets if a write leaves those out. Someone else may have changed them, as a user does with
 # a password, or the server with a root credential.
 KEEP_SECRETS = (
@@ -77,6 +80,38 @@ def _is_created_once(entry: Entry, table: mounts.Table) -> bool:
     return is_transit_key or objects.is_secret(entry, table) or objects.generates_key(entry, table)
 
 
+def check_place(entries: t.Iterable[Entry], table: mounts.Table) -> None:
+    """Raise Refused for write-only values in an entry to which a run would never send them again."""
+    misplaced = [entry for entry in entries if entry.write_only and _is_created_once(entry, table)]
+    if kv_paths := [entry.path for entry in misplaced if objects.is_secret(entry, table)]:
+        raise Refused(
+            f"a KV secret cannot have write_only: {', '.join(kv_paths)}. Use create_only to create it once, or data to "
+            "keep it equal to the inventory. No diff shows either",
+            secrets_refused=True,
+        )
+    if misplaced:
+        raise Refused(
+            f"an entry that generates a key cannot have write_only: {', '.join(entry.path for entry in misplaced)}. "
+            "Move those values to create_only",
+            secrets_refused=True,
+        )
+
+
+def check_recorded(unrecorded_paths: t.Sequence[str]) -> None:
+    """Raise Refused if there are existing objects to which no run is known to have sent their write-only values."""
+    if not unrecorded_paths:
+        return
+    variable = f"holdfast_config_resend_only={','.join(unrecorded_paths)}"
+    if not all(re.fullmatch(r"[\w./@+-]+", path) for path in unrecorded_paths):
+        variable = shlex.quote(json.dumps({"holdfast_config_resend_only": list(unrecorded_paths)}))
+    raise Refused(
+        f"these objects exist, but no run is known to have sent their write_only values: {', '.join(unrecorded_paths)}."
+        " To keep what an object has now, move its values to create_only. To replace it with the declared values, name "
+        f"the object once in resend, or run configure with -e {variable}",
+        secrets_refused=True,
+    )
+
+
 def _as_stored(declared: Fields, stored: Fields, is_version_2: bool) -> Fields:
     """Return the keys of a KV secret with their stored values, or with the declared ones if they have none."""
     if is_version_2 and "data" in declared:
@@ -124,7 +159,7 @@ class WriteOnlyValues:
         self._old_table = table
         self._table = table  # The mounts after the run, once `compare` was called.
         self._comparisons: dict[str, Comparison] = {}  # By the entry's path.
-        self._is_first_run = True
+        self._mark = f"sending-{secrets.token_hex(8)}"  # It matches no value.
         self._reason_to_record = ""
         # The hashes by canonical path, before the writes that have not been made yet, and during them.
         self._before: dict[str, Hashes] = {}
@@ -133,16 +168,26 @@ class WriteOnlyValues:
     def compare(self, table: mounts.Table) -> None:
         """Compare the write-only values with the record. `table` includes the mounts that the run will enable."""
         self._table = table
-        entries = [entry for entry in self._wanted.entries if entry.write_only and not _is_created_once(entry, table)]
-        if not entries:
+        entries = [entry for entry in self._wanted.entries if entry.write_only]
+        if not entries or not self._record.is_readable():
             return
-        self._record.require(write_only_reason(entries[0].path))
         recorded = [self._record.sent(self._key(entry.path)) for entry in entries]
         with ThreadPoolExecutor(os.cpu_count()) as pool:
             comparisons = pool.map(_compare, [entry.write_only for entry in entries], recorded)
         self._comparisons = {entry.path: comparison for entry, comparison in zip(entries, comparisons)}
-        # Other tasks may apply other entries to the same cluster, and each has its own first run.
-        self._is_first_run = not any(recorded)
+
+    def is_unrecorded(self, change: Change) -> bool:
+        """Return whether an object may have other values than its write-only ones, and the run would not send them."""
+        unrecorded = self._comparisons.get(change.entry.path, Comparison()).unrecorded
+        return not self._sends_all(change) and not set(unrecorded) <= set(_unset_secrets(change, self._table))
+
+    def is_partly_compared(self, change: Change) -> bool:
+        """Return whether only hashes that the token may not read would tell if an object has its secrets."""
+        is_compared = not change.entry.write_only or change.entry.path in self._comparisons
+        return change.is_partly_compared or not (is_compared or self._sends_all(change))
+
+    def _sends_all(self, change: Change) -> bool:
+        return self._wanted.resend_all or change.entry.path in self._wanted.resend or self._is_new(change)
 
     def completed(self, change: Change, table: mounts.Table) -> Change:
         """Return a comparison whose entry has only the uncompared values that a write would send.
@@ -180,19 +225,15 @@ class WriteOnlyValues:
         entry = change.entry
         if entry.path in self._wanted.resend:
             return change
-        resent = entry.write_only if self._wanted.resend_all else {}
         is_version_2 = kv.version(table[mounts.containing(table, entry.path)]) == 2
-        sent = merged(_as_stored(entry.uncompared, change.actual or {}, is_version_2), resent)
-        entry = dataclasses.replace(entry, write_only=sent, create_only={})
-        return dataclasses.replace(change, entry=entry, unsent=list(resent))
+        stored = _as_stored(entry.create_only, change.actual or {}, is_version_2)
+        return dataclasses.replace(change, entry=dataclasses.replace(entry, create_only=stored), repeats_stored=True)
 
     def _unsent(self, change: Change, table: mounts.Table) -> list[str]:
         """Return the values that make a write of an existing object due."""
         entry = change.entry
         comparison = self._comparisons.get(entry.path, Comparison())
         names = [*comparison.changed, *_unset_secrets(change, table)]
-        if not self._is_first_run:
-            names += comparison.unrecorded
         if self._wanted.resend_all:
             names += entry.write_only
         return list(dict.fromkeys(names))
@@ -203,31 +244,37 @@ class WriteOnlyValues:
         is_in_new_mount = bool(prefix) and prefix not in self._old_table
         return change.actual is None or objects.SENT_TO in change.fields or is_in_new_mount
 
-    def plan(self, changes: t.Sequence[Change]) -> list[str]:
-        """Raise RaftError if the record cannot note these changes. Return a warning if values are taken on trust."""
-        written = {change.entry.path: change for change in changes if change.entry.present}
-        assumed_paths = []
-        for path, comparison in self._comparisons.items():
-            sent = written[path].entry.uncompared if path in written else {}
-            assumed = {name: comparison.hashes[name] for name in comparison.unrecorded if name not in sent}
-            if assumed:
-                assumed_paths.append(path)
-            recorded = self._record.sent(self._key(path))
-            self._before[self._key(path)] = {**recorded, **(assumed if path in written else comparison.hashes)}
-        planned = dict(self._before)
+    def plan(self, changes: t.Sequence[Change]) -> None:
+        """Raise RaftError if the record cannot note these changes."""
+        planned: dict[str, Hashes] = {}
         for change in changes:
             if not change.entry.present:
-                planned.update({key: {} for key in self._deleted_with(change.entry)})
+                planned.update({key: {} for key in self._deleted_with(change.entry) if self._record.sent(key)})
                 continue
             key = self._key(change.entry.path)
-            before = self._before.setdefault(key, self._record.sent(key))
-            planned[key] = self._hashes_after(change, before)
-            self._pending[key] = _in_doubt(before, planned[key])
-        updates = {key: hashes for key, hashes in planned.items() if hashes != self._record.sent(key)}
-        if updates:
-            self._reason_to_record = write_only_reason(next(iter(updates)))
-            self._record.check_fits(self._reason_to_record, updates)
-        return [_first_run_warning(assumed_paths)] if assumed_paths else []
+            before = self._record.sent(key)
+            after = self._hashes_after(change, before)
+            pending = self._in_doubt(before, after, change.entry.body)
+            if pending != before or change.entry.write_only:
+                planned[key] = after
+                self._before[key] = before
+                self._pending[key] = pending
+        if planned:
+            self._reason_to_record = write_only_reason(next(iter(planned)))
+        elif self._record.exposes_secrets() and self._record.is_readable():
+            self._reason_to_record = MOVE_REASON
+        if self._reason_to_record:
+            self._record.check_fits(self._reason_to_record, planned)
+
+    def _in_doubt(self, before: Hashes, after: Hashes, sent: t.Collection[str]) -> Hashes:
+        """Return the hashes that hold whether or not a write of the fields `sent` succeeds."""
+        hashes = {}
+        for name, known in after.items():
+            is_untouched = name not in sent and before.get(name) == known
+            hashes[name] = known if is_untouched or known == UNKNOWN else self._mark
+        if self._mark in hashes.values():
+            hashes.pop(ALL, None)
+        return hashes
 
     def check_permissions(self) -> None:
         """Raise Forbidden if the plan changes the record, and the token may not store that."""
@@ -235,8 +282,8 @@ class WriteOnlyValues:
             self._record.check_writable(self._reason_to_record)
 
     def begin(self) -> None:
-        """Store the record with the values that are about to change as unknown."""
-        for key, hashes in {**self._before, **self._pending}.items():
+        """Store the record with this run's mark for the values that are about to be sent."""
+        for key, hashes in self._pending.items():
             self._record.note_sent(key, hashes)
         self._record.save()
 
@@ -284,17 +331,3 @@ class WriteOnlyValues:
 
     def _key(self, path: str) -> str:
         return objects.canonical_path(path, self._table)
-
-
-def _in_doubt(before: Hashes, after: Hashes) -> Hashes:
-    """Return the hashes that hold whether or not a write succeeds."""
-    return {name: known if before.get(name) == known else UNKNOWN for name, known in after.items()}
-
-
-def _first_run_warning(paths: t.Sequence[str]) -> str:
-    others = f" and {len(paths) - 1} more" if len(paths) > 1 else ""
-    return (
-        f"the write_only values of {paths[0]}{others} were not in the cluster's record yet, so they count as applied, "
-        "and are not sent. Later changes are sent. If you have changed one earlier, the cluster still has the old "
-        "value: name its path in resend (in the playbooks: -e holdfast_config_resend_only=PATH)"
-    )

@@ -15,7 +15,10 @@ from ..._plan.run_inputs import RunInputs
 
 
 def of_configure(inputs: RunInputs, _plan: Plan) -> t.Iterator[Change]:
-    if result_of(inputs, "_hf_configured").get("changed"):  # It is large, so only one host's copy is read.
+    result = result_of(inputs, "_hf_configured")  # It is large, so only one host's copy is read.
+    if result.get("secrets_refused"):  # Only a rebuild goes on after that.
+        yield Change(warning=f"holdfast_config is not applied yet, so run the playbook configure. {result['msg']}")
+    elif result.get("changed"):
         yield Change("applied holdfast_config")
 
 
