@@ -125,7 +125,8 @@ def test_entities_and_groups_are_declared_by_name(server: SingleServer) -> None:
     web = read("group/name/web")
     assert (web["alias"]["mount_path"], web["alias"]["name"]) == ("auth/oidc/", "web-team")
     assert read("group/name/on-call")["member_group_ids"] == [web["id"]]
-    spelt = entry("identity/group/name/WEB", type="external", aliases={"auth/oidc/": "Web-Team"})
+    alias = "web-team" if server.read("sys/auth")["oidc/"]["config"].get("case_sensitive_alias") else "Web-Team"
+    spelt = entry("identity/group/name/WEB", type="external", aliases={"auth/oidc/": alias})
     assert not apply(server, *example[:3], spelt, entry("identity/group/name/on-call", member_entities=["ANN"]))[
         "changed"
     ]

@@ -45,6 +45,7 @@ def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
     declared = {entry.path.lower() for entry in entries}
     earlier: set[str] = set()
     owners: dict[tuple[str, str, str], str] = {}
+    owners_in_any_case: dict[tuple[str, str, str], str] = {}
     for entry in filter(kind_of, entries):
         if problem := _problem(entry):
             raise RaftError(f"{entry.path}: {problem}")
@@ -53,7 +54,10 @@ def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
                 raise RaftError(
                     f"{entry.path} has an alias in {mount}, which is no auth method; add an entry sys/auth/{mount}"
                 )
-            first = owners.setdefault((kind_of(entry), mount, _spelling(client, table, mount, name)), entry.path)
+            first = owners.setdefault((kind_of(entry), mount, name), entry.path)
+            first_in_any_case = owners_in_any_case.setdefault((kind_of(entry), mount, name.lower()), entry.path)
+            if first_in_any_case != entry.path and not mounts.holds_several_spellings(client, table[f"auth/{mount}/"]):
+                first = first_in_any_case
             if first != entry.path:
                 raise RaftError(f"{first} and {entry.path} have the same alias in {mount}; remove one")
         for field in MEMBERS:
@@ -98,7 +102,7 @@ def compare(client: Client, entry: Entry, actual: Fields, table: Table) -> Chang
     """Compare an existing entity or group with its entry. The names of members are not case-sensitive."""
 
     def spellings(aliases: t.Mapping[str, str]) -> dict[str, str]:
-        return {mount: _spelling(client, table, mount, name) for mount, name in aliases.items()}
+        return {mount: _spelling(table, mount, name) for mount, name in aliases.items()}
 
     stored = dict(actual)
     stored[ALIASES] = {mount_of(alias): alias["name"] for alias in stored_aliases(actual)}
@@ -146,7 +150,7 @@ def _write_aliases(client: Client, entry: Entry, table: Table) -> None:
     missing = _aliases(entry)
     for alias in stored_aliases(owner):
         mount = mount_of(alias)
-        if _spelling(client, table, mount, missing.get(mount, "")) == _spelling(client, table, mount, alias["name"]):
+        if _spelling(table, mount, missing.get(mount, "")) == _spelling(table, mount, alias["name"]):
             del missing[mount]
         else:
             client.delete(f"identity/{kind}-alias/id/{alias['id']}")
@@ -188,6 +192,6 @@ def mount_of(alias: Fields) -> str:
     return str(alias.get("mount_path") or alias["mount_accessor"]).removeprefix("auth/").strip("/")
 
 
-def _spelling(client: Client, table: Table, mount: str, name: str) -> str:
+def _spelling(table: Table, mount: str, name: str) -> str:
     """Return the spelling that all names of one alias share in an auth method."""
-    return name if mounts.is_case_sensitive(client, table.get(f"auth/{mount}/", {})) else name.lower()
+    return name if mounts.is_case_sensitive(table.get(f"auth/{mount}/", {})) else name.lower()

@@ -126,20 +126,24 @@ def route_of(table: Table, path: str, routes: t.Collection[str]) -> str:
     return named_route if named_route in routes else ""
 
 
-def is_case_sensitive_by_default(client: Client, mount: Fields) -> bool:
-    """Return whether a new auth method of this type tells apart aliases that differ only in case."""
-    if mount.get("type") not in CASE_SENSITIVE_IN_HOLDFAST:
-        return False
+def _is_holdfast(client: Client) -> bool:
     root_client = Client(client.url, dataclasses.replace(client.settings, namespace=None))
     return kind_of(root_client.get("sys/seal-status").body) == HOLDFAST
 
 
-def is_case_sensitive(client: Client, mount: Fields) -> bool:
-    """Return whether an auth method tells apart aliases that differ only in case, or will once it is enabled."""
-    setting = (mount.get("config") or {}).get(CASE_SENSITIVE)
-    if setting is None and "accessor" not in mount:
-        return is_case_sensitive_by_default(client, mount)
-    return bool(setting) and values.same(CASE_SENSITIVE, setting, True)
+def is_case_sensitive(mount: Fields) -> bool:
+    """Return whether an auth method tells apart aliases that differ only in case."""
+    return values.same(CASE_SENSITIVE, (mount.get("config") or {}).get(CASE_SENSITIVE, False), True)
+
+
+def is_case_sensitive_by_default(client: Client, mount: Fields) -> bool:
+    """Return whether a new auth method of this type is case-sensitive."""
+    return mount.get("type") in CASE_SENSITIVE_IN_HOLDFAST and _is_holdfast(client)
+
+
+def holds_several_spellings(client: Client, mount: Fields) -> bool:
+    """Return whether an auth method can have aliases that differ only in case. holdfast stores only one of them."""
+    return is_case_sensitive(mount) and not _is_holdfast(client)
 
 
 def place_of_option(name: str) -> str:
