@@ -40,7 +40,7 @@ holdfast_config:
       user_claim: sub
       bound_audiences: [production]
       bound_claims: "{{ ci_main_branch }}"
-      token_policies: [ci-read, ci-write, holdfast-members]
+      token_policies: [ci-read, ci-write, holdfast-members, holdfast-upgrade]
       token_ttl: 10m
       token_max_ttl: 4h
 
