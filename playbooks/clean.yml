@@ -81,7 +81,7 @@
 
     - name: Warn about keys that are not removed
       ansible.builtin.debug:
-        msg: "WARNING: {{ _hf_controller_files.kept }}"
+        msg: "{{ _hf_controller_files.kept | holdfast.raft.warning }}"
       run_once: true
       when: _hf_keys_must_stay
 

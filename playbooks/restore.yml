@@ -225,12 +225,14 @@
 
     - name: Warn that another product's settings were not compared
       ansible.builtin.debug:
-        msg: >-
-          WARNING: the snapshot is from another product, and restore does not compare its settings with the original.
+        msg: "{{ _hf_warning | holdfast.raft.warning }}"
+      when: _hf_restored.other_product | default(false)
+      vars:
+        _hf_warning: >-
+          the snapshot is from another product, and restore does not compare its settings with the original.
           Settings can be dropped or read differently without a message, such as a limit on a login or the schedule of a
           password rotation. If the old cluster still runs, use the playbook holdfast.raft.migrate instead, which checks
           this first
-      when: _hf_restored.other_product | default(false)
 
     - name: Find a token that the restored cluster accepts
       holdfast.raft.cluster_plan:
@@ -259,11 +261,12 @@
 
     - name: Warn that the members have the snapshot's roles
       ansible.builtin.debug:
-        msg: >-
-          WARNING: the snapshot has other non-voters than this cluster. Run the playbook status, because the roles were
-          not set: {{ _hf_roles.msg }}
+        msg: "{{ _hf_warning | holdfast.raft.warning }}"
       when: _hf_roles_failed
       vars:
+        _hf_warning: >-
+          the snapshot has other non-voters than this cluster. Run the playbook status, because the roles were
+          not set: {{ _hf_roles.msg }}
         _hf_roles_failed: "{{ _hf_roles.msg is defined }}"
 
 - name: Load the restored data on the standbys

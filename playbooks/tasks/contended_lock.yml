@@ -11,10 +11,11 @@
 
 - name: Warn that the restart lock is unavailable
   ansible.builtin.debug:
-    msg: >-
-      WARNING: the restart lock on the host of the leader {{ _hf_gate.leader }} is unavailable
-      ({{ _hf_lock_error | trim }}). Do not restart servers from another controller until this run has ended
+    msg: "{{ _hf_warning | holdfast.raft.warning }}"
   vars:
+    _hf_warning: >-
+      the restart lock on the host of the leader {{ _hf_gate.leader }} is unavailable
+      ({{ _hf_lock_error | trim }}). Do not restart servers from another controller until this run has ended
     # With a terminal, as over SSH, errors arrive in stdout.
     _hf_lock_error: >-
       {{ _hf_restart_lock.stdout | default('') | trim or _hf_restart_lock.stderr | default('')

@@ -17,7 +17,9 @@
 
 - name: Warn about firewall rules that may remain
   ansible.builtin.debug:
-    msg: >-
-      WARNING: If {{ inventory_hostname }} has firewall rules for former members, they stay until the playbook build
-      removes them: {{ _hf_pruned.msg | default('the host cannot be reached') }}
+    msg: "{{ _hf_warning | holdfast.raft.warning }}"
   when: _hf_pruned is failed or _hf_pruned is unreachable
+  vars:
+    _hf_warning: >-
+      If {{ inventory_hostname }} has firewall rules for former members, they stay until the playbook build
+      removes them: {{ _hf_pruned.msg | default('the host cannot be reached') }}

@@ -19,9 +19,7 @@
 
 - name: Warn that no snapshot was stored
   ansible.builtin.debug:
-    msg: >-
-      WARNING: no snapshot was stored, because none of this run's hosts is the leader. Unseal the cluster if necessary,
-      and run the playbook holdfast.raft.snapshot_schedule without --limit
+    msg: "{{ _hf_warning | holdfast.raft.warning }}"
   register: _hf_unstored
   run_once: true
   when:
@@ -33,5 +31,8 @@
     - _hf_jobs | select('failed') | list | length == 0
     - _hf_jobs | selectattr('leader', 'defined') | selectattr('leader') | list | length == 0
   vars:
+    _hf_warning: >-
+      no snapshot was stored, because none of this run's hosts is the leader. Unseal the cluster if necessary,
+      and run the playbook holdfast.raft.snapshot_schedule without --limit
     _hf_jobs: >-
       {{ ansible_play_hosts | map('extract', hostvars, '_hf_job') | select('defined') | reject('skipped') | list }}

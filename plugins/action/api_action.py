@@ -32,6 +32,7 @@ from ..plugin_utils._actions.controller import (
 from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
 from ..plugin_utils._ansible import internals
+from ..plugin_utils._ansible.result_channel import CHANNEL
 from ..plugin_utils._ansible.vault_files import can_serve_cipher, serve_cipher, with_decrypted_files
 from ..plugin_utils._plan.inventory.paths import export_persistent_paths
 from ..plugin_utils._plan.inventory.values import RunVariables
@@ -83,6 +84,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         if result.get("failed"):
             variables = with_repeated(RunVariables(values), self, values)
             add_advice(result, self._task.action, values.get("holdfast_plan"), variables)
+        if self._task.action == "holdfast.raft.api_objects":
+            CHANNEL.send("objects", {name: result[name] for name in ("written", "deleted", "drift") if name in result})
         if "forecast" in result:
             forecast.record(result.pop("forecast"))
         return result

@@ -63,7 +63,6 @@ from ansible.inventory.manager import InventoryManager, split_host_pattern
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.plugins.lookup import LookupBase
 from ansible.release import __version__
-from ansible.utils.display import Display
 
 from ..plugin_utils._ansible.bytecode import use_cache
 from ..plugin_utils._ansible.versions import cache_vars_file
@@ -172,6 +171,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     def _hosts(self, terms: list[str], play_variables: dict[str, t.Any], kwargs: dict[str, t.Any]) -> list[str]:
         # Imported after the version check, because these modules need features that an old ansible-core lacks.
         # pylint: disable=import-outside-toplevel
+        from ..plugin_utils._ansible.task_warnings import show_warning
         from ..plugin_utils._plan.inventory.extra_vars import cut_value_errors, refusal
         from ..plugin_utils._plan.inventory.invocation import read_invocation
         from ..plugin_utils._plan.inventory.unmanaged import group_of
@@ -193,7 +193,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         if is_own_play and not read_invocation(self._loader).is_direct:
             if groups.get(group):
                 return [",".join(wanted)]  # The first task validates the variables.
-            Display().warning(f"The playbooks of holdfast.raft are skipped, because {_no_hosts_error(group, groups)}")
+            show_warning(f"The playbooks of holdfast.raft are skipped, because {_no_hosts_error(group, groups)}")
             return [NO_HOSTS]
         # The first task checks the names, because only it sees the templates of the inventory.
         if error := refusal(cut_value_errors() or variable_errors(play_variables)):

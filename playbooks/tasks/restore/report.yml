@@ -3,11 +3,13 @@
 # Reads the restored cluster's state, and warns of each thing that the operator has to do next.
 - name: Warn that the given token no longer exists
   ansible.builtin.debug:
-    msg: >-
-      WARNING: the restored data do not know the token that was given (holdfast_token and the like). This run continues
+    msg: "{{ _hf_warning | holdfast.raft.warning }}"
+  when: holdfast_plan.replaced_token
+  vars:
+    _hf_warning: >-
+      the restored data do not know the token that was given (holdfast_token and the like). This run continues
       with the root token that is stored with the unseal keys. Create a new token, and put it where the old one came
       from (in AWX, the credential of the type holdfast cluster)
-  when: holdfast_plan.replaced_token
 
 - name: Report that no server uses the database yet
   ansible.builtin.debug:
@@ -20,10 +22,12 @@
 
 - name: Warn that retired keys are valid again
   ansible.builtin.debug:
-    msg: >-
-      WARNING: the snapshot is from before a rekey, so the keys that were retired then are valid again. To retire them,
-      run the playbook holdfast.raft.rekey
+    msg: "{{ _hf_warning | holdfast.raft.warning }}"
   when: _hf_outcome.retired_keys
+  vars:
+    _hf_warning: >-
+      the snapshot is from before a rekey, so the keys that were retired then are valid again. To retire them,
+      run the playbook holdfast.raft.rekey
 
 - name: Fail if no token on this controller works
   ansible.builtin.assert:

@@ -17,14 +17,16 @@ class Result(t.NamedTuple):
     task: t.Any
     values: t.MutableMapping[str, t.Any]
     warnings: t.Sequence[str] = ()
+    is_changed: bool = False
 
     @classmethod
     def of(cls, result: t.Any) -> Result:
         """Read Ansible's result, whose attributes are public since ansible-core 2.19."""
         if hasattr(result, "result"):
             warnings = [warning.event.msg for warning in result.warnings]
-            return cls(result.host.get_name(), result.task, result.result, warnings)
-        return cls(result._host.get_name(), result._task, result._result, result._result.get("warnings", ()))
+            return cls(result.host.get_name(), result.task, result.result, warnings, result.is_changed())
+        warnings = result._result.get("warnings", ())
+        return cls(result._host.get_name(), result._task, result._result, warnings, result.is_changed())
 
     @property
     def items(self) -> list[t.Mapping[str, t.Any]]:

@@ -11,16 +11,13 @@ import typing as t
 from ansible.module_utils.common.warnings import get_warning_messages
 
 from . import versions
-
-SHOWN_WARNINGS = "shown_warnings"  # the key of a result for warnings that Ansible must not print again
-
-_shown: list[str] = []
+from .result_channel import CHANNEL
 
 
 def show_warning(text: str) -> None:
-    """Show a warning at once, and keep it for the result."""
+    """Show a warning at once, and add it to the run's result."""
     versions.warn_unwrapped(text)
-    _shown.append(text)
+    CHANNEL.warn(text)
 
 
 def with_warnings(run: t.Callable[[], dict[str, t.Any]]) -> dict[str, t.Any]:
@@ -28,13 +25,10 @@ def with_warnings(run: t.Callable[[], dict[str, t.Any]]) -> dict[str, t.Any]:
 
     Before 2.19, the function `warn` of module_utils prints nothing. It only collects a warning for a module's result.
     """
-    _shown.clear()
     if versions.CORE >= (2, 19):
         return run()
     earlier = len(get_warning_messages())
     result = run()
     if collected := get_warning_messages()[earlier:]:
         result["warnings"] = list(dict.fromkeys([*result.get("warnings", ()), *collected]))
-    if _shown:
-        result[SHOWN_WARNINGS] = list(_shown)
     return result

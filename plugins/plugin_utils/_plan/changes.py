@@ -10,6 +10,7 @@ import typing as t
 
 from ...module_utils._base.errors import RaftError, TimedOut
 from ...module_utils._base.next_steps import NextStep
+from .._ansible.result_channel import warning_line
 from .inventory.values import Variables
 from .plan import Plan
 from .playbook import Change
@@ -32,7 +33,7 @@ def describe(inputs: RunInputs, changes: t.Iterable[Change], follows_forecast: b
         nothing = "nothing else would change" if follows_forecast else "nothing would change"
         lines = [f"would have {description}" for description in done] or [nothing]
     lines += [change.note for change in changes if change.note]
-    return [*lines, *(f"WARNING: {change.warning}" for change in changes if change.warning)]
+    return [*lines, *(warning_line(change.warning) for change in changes if change.warning)]
 
 
 def left_to_do(inputs: RunInputs, changes: t.Iterable[Change]) -> list[NextStep]:

@@ -122,5 +122,5 @@ class Plan(t.TypedDict, total=False):
 def kept(plan: PlanT) -> PlanT:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
     of_ansible = ("warnings", "changed", "failed", "deprecations", "exception", "ansible_facts")
-    dropped = ("made", "begun", "shown_warnings", *of_ansible)
+    dropped = ("made", *of_ansible)
     return t.cast(PlanT, {name: value for name, value in plan.items() if name not in dropped})

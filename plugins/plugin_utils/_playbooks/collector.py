@@ -2,25 +2,27 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The callback that collects a run's result from the results of its tasks. See decision 69."""
+"""The callback that collects a run's result from its tasks. See decision 69."""
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
-import time
 import typing as t
 
 from ansible import context
+from ansible.errors import AnsibleError
 from ansible.plugins.callback import CallbackBase
+from ansible.template import Templar
 
 from ...module_utils._base.ephemeral import is_in_repository
 from ...module_utils._base.errors import RaftError
-from .._ansible.task_results import Result, error_of, is_action, is_ours, message_lines, name_of
-from .._ansible.task_warnings import SHOWN_WARNINGS
+from .._ansible.result_channel import CHANNEL
+from .._ansible.task_results import Result, error_of, is_ours, name_of
 from .._plan import home_files, result_file
+from .._plan.inventory.values import absolute
 from .._plan.result_file import Fields, Reported, RunResult
 
-WARNING = "WARNING: "  # begins a warning in a report
 STATISTICS = "holdfast_result_"
 
 
@@ -34,8 +36,8 @@ class Collector(CallbackBase):  # type: ignore[misc]
 
     def __init__(self) -> None:
         super().__init__()
-        result_file.is_collected = True
-        self._begun_at = time.time()
+        CHANNEL.open()
+        self._files_left = len(context.CLIARGS.get("args", ()))  # of the command line
         self._run = RunResult(check_mode=bool(context.CLIARGS.get("check")))
         self._path = ""
         self._is_our_play = False
@@ -44,10 +46,17 @@ class Collector(CallbackBase):  # type: ignore[misc]
         self._changed_tasks: dict[str, None] = {}  # the names of those that no report has described
         self._failed_items: dict[str, list[t.Mapping[str, t.Any]]] = {}  # of each host's current task
         self._reports: dict[str, Reported] = {}  # the latest about each cluster
+        self._summary_warnings: dict[int, list[str]] = {}  # of each playbook's latest summary, by its number
+
+    def v2_playbook_on_start(self, playbook: t.Any) -> None:
+        """Replace the earlier result now, because our first task may never run."""
+        self._files_left -= 1
+        self._path = self._path or _named_path(playbook)
+        self._write()
 
     def v2_playbook_on_play_start(self, play: t.Any) -> None:
+        self._receive()
         self._is_our_play = is_ours(play)
-        self._run.failed = True  # The command line may have another playbook.
 
     def v2_runner_on_ok(self, result: t.Any) -> None:
         result = Result.of(result)
@@ -67,8 +76,10 @@ class Collector(CallbackBase):  # type: ignore[misc]
         self._note_failure(result, result.task.ignore_unreachable)
 
     def v2_playbook_on_stats(self, stats: t.Any) -> None:
-        self._run.failed = any(stats.failures.values()) or any(stats.dark.values())
-        if not self._run.failed:
+        self._receive()
+        has_failed = any(stats.failures.values()) or any(stats.dark.values())
+        self._run.failed = has_failed or self._files_left > 0
+        if not has_failed:
             self._run.errors = []  # They were rescued.
         for name, value in stats.custom.get("_run", {}).items():
             if name.startswith(STATISTICS):
@@ -88,39 +99,46 @@ class Collector(CallbackBase):  # type: ignore[misc]
         self._write()
 
     def _note(self, result: Result) -> None:
-        """Add the result of a task of our playbooks."""
-        if not self._is_our_play:
-            return
-        values = result.values
-        warnings = [*result.warnings, *values.get(SHOWN_WARNINGS, ())]
-        if is_action(result.task, "debug"):
-            lines = [line for item in result.items for line in message_lines(item)]
-            warnings += [line.removeprefix(WARNING) for line in lines if line.startswith(WARNING)]
-        self._run.warnings = list(dict.fromkeys([*self._run.warnings, *warnings]))
-        if values.get("changed"):
-            self._changed_tasks[name_of(result.task)] = None
-        if result.task.action == "holdfast.raft.cluster_plan":
-            self._note_step(values)
-        elif result.task.action == "holdfast.raft.api_objects":
-            self._run.written += values.get("written", ())
-            self._run.deleted += values.get("deleted", ())
-            if "drift" in values:
-                self._run.drift = [*(self._run.drift or ()), *values["drift"]]
+        """Add what a task has sent, and for a task of our playbooks also Ansible's warnings and its change."""
+        if self._is_our_play:
+            self._run.warnings += result.warnings
+            if result.is_changed:
+                self._changed_tasks[name_of(result.task)] = None
+        self._receive()
 
-    def _note_step(self, values: t.Mapping[str, t.Any]) -> None:
-        if begun := values.get("begun"):
-            self._path = begun["report_file"] or self._path
-            self._cluster = begun["cluster"]
-            self._run.playbooks.append(begun["playbook"])
-            for home in begun["homes"]:
-                if home not in self._homes and is_in_repository(home):
-                    self._homes[home] = home_files.Home(home, self._begun_at)
-        reported: Reported = values.get("reported", {})
+    def _receive(self) -> None:
+        for kind, data in CHANNEL.receive():
+            if kind == "begun":
+                self._note_beginning(data)
+            elif kind == "reported":
+                self._note_report(data)
+            elif kind == "warning":
+                self._run.warnings.append(data)
+            elif kind == "summary_warnings":
+                self._summary_warnings[len(self._run.playbooks)] = data
+            elif kind == "objects" and self._is_our_play:
+                self._note_objects(data)
+
+    def _note_beginning(self, begun: Fields) -> None:
+        self._path = begun["report_file"] or self._path
+        self._cluster = begun["cluster"]
+        self._run.playbooks.append(begun["playbook"])
+        for home in begun["homes"]:
+            if home not in self._homes and is_in_repository(home):
+                self._homes[home] = home_files.Home(home, result_file.STARTED_AT)
+
+    def _note_report(self, reported: Reported) -> None:
         self._reports.setdefault(self._cluster, {}).update(reported)
         if "changes" in reported:
             self._run.changes += reported["changes"]
             self._run.changed = self._run.changed or bool(self._changed_tasks)
             self._changed_tasks = {}
+
+    def _note_objects(self, objects: Fields) -> None:
+        self._run.written += objects.get("written", ())
+        self._run.deleted += objects.get("deleted", ())
+        if "drift" in objects:
+            self._run.drift = [*(self._run.drift or ()), *objects["drift"]]
 
     def _latest(self, key: t.Literal["findings", "not_checked", "next"]) -> list[Fields]:
         """Return these entries of each cluster's latest report."""
@@ -135,10 +153,14 @@ class Collector(CallbackBase):  # type: ignore[misc]
             return
         changes = [*self._run.changes, *self._changed_tasks]
         is_diagnosed = any("findings" in reported for reported in self._reports.values())
+        warnings = list(self._run.warnings)
+        for summary_warnings in self._summary_warnings.values():
+            warnings += summary_warnings
         current = dataclasses.replace(
             self._run,
             changed=self._run.changed or bool(changes),
             changes=changes,
+            warnings=list(dict.fromkeys(warnings)),
             findings=self._latest("findings") if is_diagnosed else None,
             not_checked=self._latest("not_checked"),
             next=self._latest("next"),
@@ -147,3 +169,14 @@ class Collector(CallbackBase):  # type: ignore[misc]
             current.write(self._path)
         except RaftError as exc:
             self._display.warning(str(exc))
+
+
+def _named_path(playbook: t.Any) -> str:
+    """Return the path that the command line or an import names, or "" if only a task can evaluate it."""
+    for play in filter(is_ours, playbook.get_plays()):
+        variables = {**play.get_vars(), **play.get_variable_manager().extra_vars}
+        if result_file.VARIABLE in variables:
+            with contextlib.suppress(AnsibleError):
+                templar = Templar(playbook.get_loader(), variables)
+                return absolute(str(templar.template(variables[result_file.VARIABLE]) or ""))
+    return ""

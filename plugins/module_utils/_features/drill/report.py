@@ -67,7 +67,6 @@ class Report:
         if self.upgrade:
             added = f", and adds {', '.join(self.upgrade['added'])}" if self.upgrade["added"] else ""
             lines.append(f"upgrade: {self.product} {self.upgrade['version']} reads the same secrets{added}")
-        lines += [f"WARNING: {warning}" for warning in self.warnings]
         return lines
 
 

@@ -21,6 +21,7 @@ from ....module_utils._host.installation.release import Release
 from ..._actions.release import download
 from ..._actions.release.package import Package
 from ..._actions.release.publishers import Version
+from ..._ansible.result_channel import warning_line
 from ..._plan import command_line, jobs
 from ..._plan.inventory.references import used_names
 from ..._plan.inventory.values import Variables
@@ -69,10 +70,10 @@ def write_inventory(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mo
     lines = [f"{'would write' if inputs.check_mode else 'wrote'} {file}" for file in reversed(texts)]
     if secrets:
         lines.append(f"note: {os.path.basename(secrets_path)} is not encrypted. You can encrypt it with ansible-vault")
-    lines += [f"WARNING: {obstacle}" for obstacle in obstacles]
-    lines += [f"WARNING: {host}: {note}" for host, server in servers.items() for note in server.get("notes", ())]
+    lines += map(warning_line, obstacles)
+    lines += [warning_line(f"{host}: {note}") for host, server in servers.items() for note in server.get("notes", ())]
     if any(_changes_directory(written[host], hosts[host], path) for host in hosts):
-        lines.append("WARNING: its templates use inventory_dir. Move it beside the old inventory, or correct them")
+        lines.append(warning_line("its templates use inventory_dir. Move it beside the old inventory, or correct them"))
     left_out = {name for host in hosts for name in carried.missing_names(written[host], hosts[host])}
     if left_out:
         lines.append(f"copy these variables yourself, if you still need them: {', '.join(sorted(left_out))}")

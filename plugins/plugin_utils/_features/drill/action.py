@@ -17,6 +17,7 @@ from ....module_utils._cluster.backup.schedule import Schedule
 from ....module_utils._cluster.snapshot.archive import as_saved
 from ....module_utils._features.drill.report import FAILED, REFUSED, Report
 from ..._actions.controller import Values
+from ..._ansible.result_channel import warning_line
 from ..._ansible.versions import skipped_result
 from ..._plan.inventory.overrides import overridden_checks
 from ..._plan.inventory.values import RunVariables
@@ -54,7 +55,7 @@ def run_drill(
         "failed": not report.is_good,
         "msg": report.summary,
         "report": dataclasses.asdict(report),
-        "lines": report.lines(),
+        "lines": [*report.lines(), *map(warning_line, report.warnings)],
     }
 
 

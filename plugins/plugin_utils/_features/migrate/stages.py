@@ -30,6 +30,7 @@ from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._cluster.snapshot import conversion
 from ....module_utils._features.migrate import logins
 from ....module_utils._features.migrate import record as inventories
+from ..._ansible.result_channel import warning_line
 from ..._plan import advice, command_line
 from ..._plan.modules import raft_info
 from ..._plan.plan import ModuleResult, Options
@@ -391,10 +392,11 @@ class Migration:
             return []
         commands = ", ".join(re.sub(r"/static-roles?/", "/rotate-role/", path, count=1) for path in paths)
         verb = "may have" if new_rotations is None else "has"
-        return [
-            f"WARNING: {self._new.name} {verb} changed the passwords of {', '.join(paths)}, so those that "
+        warning = (
+            f"{self._new.name} {verb} changed the passwords of {', '.join(paths)}, so those that "
             f"{self._old.name} returns no longer work. To replace them, write to {commands}"
-        ]
+        )
+        return [warning_line(warning)]
 
     def _next_steps(self) -> list[str]:
         old = self._old

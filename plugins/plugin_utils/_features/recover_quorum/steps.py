@@ -19,6 +19,7 @@ from ....module_utils._cluster.contents.version_changes import not_checked
 from ....module_utils._cluster.models import hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
+from ..._ansible.result_channel import warning_line
 from ..._plan import jobs
 from ..._plan.inventory.hosts import Member
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
@@ -483,4 +484,4 @@ def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: rec
     starting = [host.name for host in hosts if host.installed and not host.lost]
     if version := version_change.differing_version(inputs, version_change.detect(inputs, starting)):
         warnings.append(not_checked(version, "the cluster has no quorum"))
-    return [f"WARNING: {warning}" for warning in warnings]
+    return [warning_line(warning) for warning in warnings]

@@ -19,6 +19,7 @@ from ....module_utils._features.recover_secrets.names import Wanted, parse_time
 from ....module_utils._features.recover_secrets.objects import DELETED, FAILED, MISSING, Recoverable
 from ....module_utils._features.recover_secrets.recovery import Recovery
 from ..._actions.controller import Values
+from ..._ansible.result_channel import warning_line
 from ..._plan.inventory.values import RunVariables
 from ..drill import inputs
 from .snapshot_search import Snapshot
@@ -70,7 +71,7 @@ class RecoveryTask:
             objects += recovery.objects[item]
             lines += _item_report(item, snapshot, recovery.objects[item], overwrite)
         lines += report.summary(objects, overwrite)
-        lines += [f"WARNING: {warning}" for warning in next(iter(chosen.values())).history_warnings]
+        lines += map(warning_line, next(iter(chosen.values())).history_warnings)
         is_partly_written = any(entry.is_begun or entry.misstored for entry in objects)
         changed = is_partly_written or any(not entry.has_conflict for entry in recovery.due)
         result = {"changed": changed, "lines": lines, "counts": report.counts(objects)}

@@ -13,6 +13,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._cluster.seal.rekey import BEFORE
 from ....module_utils._features.servers.data_key import can_miss_key
 from ....module_utils._features.servers.returned import Returned
+from ..._ansible.result_channel import warning_line
 from ..._plan import changes, command_line, login_options
 from ..._plan.modules import NO_TOKEN, RunModule
 from ..._plan.plan import ModuleResult, Plan
@@ -47,7 +48,7 @@ def check_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> Module
     lacking = {host: NO_RESTARTS for host, state in returned.states.items() if state["has_key"] is False}
     warnings = data_key.describe_left_out(lacking, lambda words: _command(inputs, words))
     try:
-        return closing.check_result(inputs, run_module, plan, [*notes, *(f"WARNING: {text}" for text in warnings)])
+        return closing.check_result(inputs, run_module, plan, [*notes, *map(warning_line, warnings)])
     except RaftError as exc:
         raise RaftError("\n".join([str(exc), *warnings])) from exc
 

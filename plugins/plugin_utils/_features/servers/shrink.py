@@ -14,6 +14,7 @@ from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.text import assignment
 from ....module_utils._cluster.models import ClusterView, Node, Server
 from ....module_utils._cluster.raft import removal
+from ..._ansible.result_channel import warning_line
 from ..._plan import command_line
 from ..._plan.modules import RunModule, membership_symptoms, raft_info
 from ..._plan.plan import Plan
@@ -77,7 +78,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
         "leaving_hosts": [host for host, node_id in removals.called.items() if node_id in removals.leave],
         "wiped": wiped,
         "departures": leaving_servers,
-        "removal_warnings": [f"WARNING: {warning}" for warning in steps_by_warning],
+        "removal_warnings": [warning_line(warning) for warning in steps_by_warning],
         "removal_steps": [step._asdict() for step in (*steps_by_warning.values(), *_rejoin_steps(inputs, replaced))],
         "still_listed": " ".join(filter(None, [_still_listed(inputs, replaced), _retired_in_vain(inputs)])),
     }

@@ -18,6 +18,7 @@ from ....module_utils._features.status import namespaces
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose
+from ..._ansible.result_channel import warning_line
 from ..._plan import restore_record
 from ..._plan.changes import describe, descriptions, left_to_do, of_run, summary_of, timeout_error
 from ..._plan.modules import ANONYMOUS, RunModule, raft_info
@@ -86,9 +87,9 @@ def check_result(
     lines = describe(inputs, changes, follows_forecast=bool(plan.get("predicted_members")))
     if failed_hosts := [host for host in inputs.initial_hosts if host not in inputs.play_hosts]:
         lines.append(f"this run has failed on {', '.join(failed_hosts)}: see the error above")
-    lines += [f"WARNING: {warning}" for warning in inputs.variables.value("_hf_closing_warnings") or ()]
+    lines += map(warning_line, inputs.variables.value("_hf_closing_warnings") or ())
     if plan.get("sealing_namespaces") and not summary and not inputs.check_mode:
-        lines.append(f"WARNING: the change of leader has sealed {namespaces.describe(plan['sealing_namespaces'])}")
+        lines.append(warning_line(f"the change of leader has sealed {namespaces.describe(plan['sealing_namespaces'])}"))
     lines += [*notes, *state_lines]
     shown = summary.get("reported", {})
     shown_steps = [NextStep(**fields) for fields in shown.get("next", ())]

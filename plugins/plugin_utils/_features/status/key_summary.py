@@ -12,6 +12,7 @@ import typing as t
 
 from ....module_utils._base.text import grouped
 from ....module_utils._host.probing import Check
+from ..._ansible.result_channel import warning_line
 
 
 @dataclasses.dataclass(frozen=True)
@@ -88,8 +89,10 @@ def backups(stored: StoredKeys, seal_type: str) -> list[Backup]:
 def after_migration(disabled_seals: t.Iterable[str], seal_type: str) -> list[str]:
     """Return a warning if the inventory still has the seal that the cluster has left."""
     return [
-        f"WARNING: the cluster has left the seal {name}. Remove it from holdfast_seal and run the playbook build. "
-        "Until then OpenBao and Vault do not unseal themselves after a restart"
+        warning_line(
+            f"the cluster has left the seal {name}. Remove it from holdfast_seal and run the playbook build. "
+            "Until then OpenBao and Vault do not unseal themselves after a restart"
+        )
         for name in disabled_seals
         if seal_type not in ("", name)
     ]
@@ -136,20 +139,18 @@ def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[Check]:
 def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
     """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any."""
     if proofs.get("failed"):
-        return [f"WARNING: the stored keys are not proven: {proofs['msg']}"], ""
+        return [warning_line(f"the stored keys are not proven: {proofs['msg']}")], ""
     lines = []
     wrong = wrong_keys(stored, proofs, held_by_others)
     for key in _key_proofs(stored, proofs, held_by_others):
         if key.status == "proven":
             lines.append(f"{key.name}: proven against the cluster")
         elif key.status == "unproven":
-            label = "" if key.is_handed_out else "WARNING: "
-            lines.append(f"{label}{key.name}: not proven ({key.reason})")
+            text = f"{key.name}: not proven ({key.reason})"
+            lines.append(text if key.is_handed_out else warning_line(text))
         elif key.is_handed_out:
-            lines.append(
-                f"WARNING: the {key.name} in {key.place} are not this cluster's. Make sure that the key holders have "
-                "valid ones"
-            )
+            text = f"the {key.name} in {key.place} are not this cluster's"
+            lines.append(warning_line(f"{text}. Make sure that the key holders have valid ones"))
     if not wrong:
         return lines, ""
     hint = f" Keys from before a rekey or a restore are in {stored.old_keys}." if stored.old_keys else ""

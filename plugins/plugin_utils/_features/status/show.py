@@ -33,6 +33,7 @@ from ....module_utils._features.status.rules import diagnose
 from ....module_utils._host.probing import Check
 from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import HOME_KEY, with_api_defaults
+from ..._ansible.result_channel import CHANNEL
 from ..._plan import changes, command_line, jobs, restore_record, shell_file
 from ..._plan.inventory.values import Variables, flag
 from ..._plan.modules import ANONYMOUS, RunModule, cluster_id_of, raft_info
@@ -62,6 +63,7 @@ def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) 
     return result
 
 
+@CHANNEL.summarising()
 def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
     """Return the `summary`, any errors, and the new content of the shell file (`shell`) if it has to change.
 

@@ -85,9 +85,11 @@ def test_an_old_ansible_gets_the_warnings_of_a_function_in_the_result(monkeypatc
             raise RaftError("refused")
 
     collected = ["of an earlier task"]
+    sent_warnings = []
+    monkeypatch.setattr(task_warnings.CHANNEL, "warn", sent_warnings.append)
     monkeypatch.setattr(versions, "CORE", (2, 18))
     monkeypatch.setattr(task_warnings, "get_warning_messages", lambda: tuple(collected))
     monkeypatch.setattr(controller.ActionBase, "run", lambda *_arguments: {})
     result = Step.__new__(Step).run()
     assert result["msg"] == "refused"
-    assert (result["warnings"], result["shown_warnings"]) == (["a check was overridden"], ["two voters"])
+    assert (result["warnings"], sent_warnings) == (["a check was overridden"], ["two voters"])

@@ -142,11 +142,8 @@ def test_the_sandbox_gets_the_files_and_its_findings_are_reported(drill):
     assert (files[sandbox.SNAPSHOT], files["bao.zip"], order.seal_keys) == (content, b"new", {})
     assert (report.sha256, report.counts) == (hashlib.sha256(content).hexdigest(), {"secrets": 3})
     assert report.recovery_seconds >= 1
-    assert report.lines()[-3:] == [
-        "read: secrets 3",
-        "upgrade: OpenBao 2.7.0 reads the same secrets",
-        "WARNING: the namespace team/ has a seal of its own, and was not read",
-    ]
+    assert report.lines()[-2:] == ["read: secrets 3", "upgrade: OpenBao 2.7.0 reads the same secrets"]
+    assert report.warnings == ["the namespace team/ has a seal of its own, and was not read"]
 
 
 @pytest.mark.parametrize(
