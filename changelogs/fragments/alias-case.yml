@@ -1,3 +1,4 @@
+---
 security_fixes:
   - node - names from JWT, OIDC, Kubernetes and certificate logins that differ in case no longer share an entity or an
     external group (GHSA-fgmw-h9wp-wc7g in OpenBao).

@@ -1,3 +1,4 @@
+---
 bugfixes:
   - playbooks - modules on the controller also run in a fork with a Python that lacks ``os.memfd_create``, such as
     conda-forge's. That halves the time of a run.

@@ -1,3 +1,4 @@
+---
 minor_changes:
   - playbooks - the result file has the time of the run's start in ``started``, and warns of a skipped cluster.
 bugfixes:

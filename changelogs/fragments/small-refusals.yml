@@ -1,3 +1,4 @@
+---
 security_fixes:
   - modules - the token that a cluster's file ``env`` has set is sent only by tasks that name one of that cluster's
     addresses.

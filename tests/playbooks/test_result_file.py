@@ -89,6 +89,7 @@ def test_tags_skip_our_tasks_and_a_later_file_cannot_be_loaded(site):
 
 
 def test_a_skipped_cluster_is_a_warning(site):
+    site.variables["holdfast_config"] = [{"path": "sys/mounts/apps", "data": {"type": "kv"}}]
     plays = [{**CONFIGURE, "vars": {"holdfast_group": group}} for group in ("missing", "holdfast")]
     has_failed, result = site.play(site.write("site.yml", plays))
     assert (has_failed, result["failed"], result["playbooks"]) == (False, False, ["configure"])
