@@ -18,7 +18,13 @@ async def _join(core: HoldfastCore, request: Request) -> Response:
 
 
 async def _status(core: HoldfastCore, _: Request) -> Response:
-    return Response(core.join_status())
+    """Return the progress of a join. A sealed member votes, so it also says whether it follows a leader."""
+    status = core.join_status()
+    ha, raft = core.storage.high_availability, core.storage.membership
+    is_sealed_member = core.sealed() and core.initialized() and not core.removed() and not status["pending"]
+    if is_sealed_member and ha is not None and raft is not None:
+        status = {**status, "has_leader": ha.leader() is not None, "raft_applied_index": raft.applied_index}
+    return Response(status)
 
 
 async def _bootstrap(core: HoldfastCore, _: Request) -> Response:

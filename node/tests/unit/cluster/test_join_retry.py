@@ -320,7 +320,11 @@ async def test_servers_in_every_state_report_their_join_status(cluster: Any, new
         await sealed.unseal(cluster.keys)
         await eventually(lambda: not sealed.core.sealed())
     await cluster.call("PUT", "sys/seal", token=cluster.token)
-    for node in (cluster, joined, dev, new_node("raft4")):
+    of_sealed = await status(cluster)
+    assert of_sealed.pop("raft_applied_index") > 0
+    assert isinstance(of_sealed.pop("has_leader"), bool)
+    assert of_sealed == NOT_PENDING
+    for node in (joined, dev, new_node("raft4")):
         assert await status(node) == NOT_PENDING
     await cluster.unseal()
     await cluster.call("POST", "sys/storage/raft/remove-peer", {"server_id": "raft3"})
