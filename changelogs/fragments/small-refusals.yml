@@ -2,6 +2,8 @@
 security_fixes:
   - modules - the token that a cluster's file ``env`` has set is sent only by tasks that name one of that cluster's
     addresses.
+  - modules - with ansible-core 2.22, an API module on a host no longer prints its secrets for Ansible to mask, which
+    sudo could record under ``sudo su -``. Give such a task ``no_log`` if it loops over secrets.
 breaking_changes:
   - modules - a task with another address, such as a load balancer's, no longer gets the token from the file ``env``.
     Give it in ``token``. Run ``build`` to update that file, and source it again.

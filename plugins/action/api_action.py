@@ -19,6 +19,7 @@ from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ..module_utils._base.errors import RaftError
+from ..module_utils._base.masking import ON_CONTROLLER
 from ..plugin_utils._actions import converter, forecast
 from ..plugin_utils._actions.api import add_advice, exposed_keys_warning, moves_to_controller, withheld_token_names
 from ..plugin_utils._actions.controller import (
@@ -65,6 +66,8 @@ class ActionModule(NormalAction):  # type: ignore[misc]
 
     def _run_module(self, tmp: str | None, values: Values) -> Values:
         is_local = self._is_local()
+        if is_local:
+            os.environ[ON_CONTROLLER] = "1"
         if is_local and not can_serve_cipher(self):
             self._task.args = with_decrypted_files(self._loader, self._task.args)
         if warning := exposed_keys_warning(self._task.args, bool(internals.become_plugin(self)), is_local):

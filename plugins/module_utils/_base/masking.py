@@ -23,6 +23,7 @@ from ansible.module_utils.common.validation import check_type_jsonarg
 Spec = t.Mapping[str, t.Mapping[str, t.Any]]
 EMPTY = ("{}", "[]")
 SECRETS_KEY = "_ansible_new_secrets"
+ON_CONTROLLER = "_HOLDFAST_ON_CONTROLLER"  # Our actions set this variable. Neither SSH nor sudo passes it on.
 
 
 def for_validation(spec: Spec) -> dict[str, t.Any]:
@@ -82,8 +83,11 @@ class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no
                 self.params[name] = None  # It may be a misspelt secret option. The validation refuses its name.
 
     def is_output_recorded(self) -> bool:
-        """Return whether sudo's `log_output` may record what the module prints."""
-        return "SUDO_USER" in os.environ
+        """Return whether sudo's `log_output` may record what the module prints.
+
+        It may on any host, because `sudo su -` leaves no sign of sudo in the environment.
+        """
+        return "SUDO_USER" in os.environ or ON_CONTROLLER not in os.environ
 
     def _record_module_result(self, o: dict[str, t.Any]) -> None:
         """Print the result. If that may be recorded, add no secret that it does not already contain.

@@ -21,6 +21,7 @@ from ansible.plugins.action import ActionBase
 from ...module_utils._base import symptoms
 from ...module_utils._base.connections import PortState
 from ...module_utils._base.errors import RaftError
+from ...module_utils._base.masking import ON_CONTROLLER
 from ...module_utils._cluster import client_variables
 from ...module_utils._cluster.seal.key_sources import COMMAND_DIRECTORY
 from .._ansible import internals
@@ -156,6 +157,7 @@ def api_error(api: object) -> str:
 def use_controller(action: ActionBase, values: Values) -> Values:
     """Make `action` run its modules on the controller without `become`, and return the task variables to use."""
     internals.connect_locally(action)
+    os.environ[ON_CONTROLLER] = "1"
     fork_modules(action)
     use_passwords(action._loader)
     variables = RunVariables(Templated(values, action._templar.template))

@@ -18,6 +18,7 @@ import ansible_runner
 import pytest
 from framework import COLLECTIONS
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.masking import ON_CONTROLLER
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import module_base
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
 
@@ -222,10 +223,14 @@ def test_a_module_on_a_host_does_not_print_its_secret_options(module: str, optio
     assert SECRET not in output
 
 
+@pytest.mark.parametrize("environment", [{"SUDO_USER": "deploy", ON_CONTROLLER: "1"}, {}], ids=["sudo", "sudo su -"])
 def test_a_module_under_sudo_does_not_print_a_token_that_it_has_read(
-    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+    lab: Lab, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch, environment: dict[str, str]
 ) -> None:
-    monkeypatch.setenv("SUDO_USER", "deploy")
+    for name in ("SUDO_USER", ON_CONTROLLER):
+        monkeypatch.delenv(name, raising=False)
+    for name, value in environment.items():
+        monkeypatch.setenv(name, value)
     cluster = lab.cluster("n1")
     (tmp_path / "token").write_text(cluster.token)
     api = {"url": lab.nodes["n1"].url, "ca_cert": str(lab.tls / "ca.pem"), "token_file": str(tmp_path / "token")}
