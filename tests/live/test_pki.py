@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.tests.live.engines import both, shared
 KEY = ec.generate_private_key(ec.SECP256R1())
 UPN = "1.3.6.1.4.1.311.20.2.3"
 DOMAIN, ANY = {"allowed_domains": "example.com"}, {"allow_any_name": True}
+QUALIFIED_POLICIES = '[{"oid":"1.2.3","cps":"https://example.com/cps"},{"oid":"1.2.4"}]'  # OpenBao 2.7.4 refuses JSON.
 ROLES = {
     "default": {},
     "bare": {**DOMAIN, "allow_bare_domains": True, "allow_localhost": False, "allow_ip_sans": False},
@@ -62,14 +63,14 @@ ROLES = {
         "server_flag": False,
         "ext_key_usage": "TimeStamping,CodeSigning",
         "ext_key_usage_oids": "1.2.3.4",
-        "policy_identifiers": '[{"oid":"1.2.3","cps":"https://example.com/cps"},{"oid":"1.2.4"}]',
+        "policy_identifiers": QUALIFIED_POLICIES if IS_VAULT else "1.2.3,1.2.4",
         "basic_constraints_valid_for_non_ca": True,
         "not_before_duration": "10m",
     },
     **({} if IS_VAULT else {"networks": {**ANY, "allowed_ip_sans_cidr": "10.0.0.0/8", "not_after_bound": "forbid"}}),
 }
 HOSTS = """
-    example.com EXAMPLE.com a.example.com b.a.example.com aexample.com example.com.evil.org a.example.com. localhost
+    example.com EXAMPLE.com a.example.com b.a.example.com aexample.com example.com.evil.org localhost
     a.localhost *.example.com *.a.example.com a.*.example.com **.example.com a_b.example.com -a.example.com
     a..example.com ä.example.com ada@example.com ada@a.example.com ada@*.example.com 10.0.0.1
 """
@@ -98,8 +99,9 @@ AS_OPENBAO = [
     {"common_name": "a*.example.com"},
     {**HOST, "alt_names": "a_b.evil.org"},
 ]
+AS_VAULT = [{"common_name": "a.example.com."}]  # OpenBao 2.6.6 and 2.7.4 refuse it.
 REQUESTS = [
-    *([] if IS_VAULT else AS_OPENBAO),
+    *(AS_VAULT if IS_VAULT else AS_OPENBAO),
     *(
         {"common_name": name}
         for name in (*HOSTS.split(), "Ada L", f"{'a' * 63}.example.com", f"{'a' * 64}.example.com")

@@ -99,6 +99,8 @@ def test_a_role_gives_the_same_verdicts_and_certificates(servers, role):
     for server in servers:
         assert server.write("ssh/roles/a@b", key_type="ca", **role) is not None
     ours, theirs = shared(*(server.read("ssh/roles/a@b") for server in servers))
+    assert not theirs.pop("allow_wildcards_in_identity_templates", False)  # holdfast never allows them.
+    assert not ours.pop("allow_wildcards_in_identity_templates", False)
     assert ours == theirs
     for body in REQUESTS:
         ours, theirs = (contents(server.write("ssh/sign/a@b", **{"public_key": KEYS[0], **body})) for server in servers)

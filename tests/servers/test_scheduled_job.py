@@ -114,12 +114,12 @@ def test_one_snapshot_per_interval_and_only_our_own_are_deleted(job: ScheduledJo
 
 
 def test_the_job_follows_the_history_that_the_controller_records(job: ScheduledJob, store: pathlib.Path) -> None:
-    started = history.new_id(time.time())
-    options = job.server.options(started=started)
     update = StepFunction(update_record)
-    assert run_module(update, options) is None
+    assert run_module(update, job.server.options(started=history.new_id(time.time()))) is None
     job.run()
     original = contents(store)
+    started = history.new_id(time.time())
+    options = job.server.options(started=started)
     assert run_module(update, options, check=True).lineage == started
     assert run_module(update, job.server.options()).lineage == ""
     assert [run_module(update, options).lineage for _run in range(2)] == [started, started]
