@@ -21,9 +21,11 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from framework import ROOT
+from framework.archives import faulty_archive
 from framework.manual import blocks, production
 from framework.products import LIVE_GATE
 from framework.single_server import HOLDFAST
+from holdfast import __version__
 
 PASSWORD = "the password of the keys"
 MAIN = {"project_id": "22", "ref_type": "branch", "ref": "main", "ref_protected": "true"}
@@ -120,7 +122,7 @@ class Team:
     def merge(self):
         self.by_hand("git commit -qam Change && git pull -q --rebase origin main && git push -q origin main")
 
-    def job(self, service, name, claims, fails=False):
+    def job(self, service, name, claims, fails=False, **of_runner):
         """Run a job in a new clone, and return its output. Only `apply` gets the secrets."""
         self.clones += 1
         self.clone = self.place / f"runner{self.clones}"
@@ -128,7 +130,7 @@ class Team:
         temporary.mkdir()
         subprocess.run(["git", "clone", "-q", self.place / "origin", self.clone], check=True)
         self.issued = self.jwt(claims)
-        variables = {"CI": "true", "VAULT_ADDR": self.url}
+        variables = {"CI": "true", "VAULT_ADDR": self.url, **of_runner}
         if service == "GitLab":
             (temporary / "key").touch()
             variables["ID_TOKEN"] = self.issued
@@ -247,3 +249,20 @@ def test_a_team_runs_its_cluster_from_pull_requests(team):
     assert (second[0] != first[0], second[1]) == (True, first[1])
     team.by_hand(f"{applications} -e days_left=31")
     assert not set(team.credentials()) & set(second)
+
+
+@pytest.mark.gate
+def test_a_job_upgrades_with_a_snapshot_that_outlasts_it(archive, tmp_path):
+    newer = faulty_archive(tmp_path / "sources", f'"{__version__}"', '"9.0.0"')
+    with production(HOLDFAST, archive, tmp_path) as cluster:
+        team = Team(cluster)
+        team.issuer.server_close()  # GitLab's jobs do not ask it.
+        team.prepare()
+        team.by_hand(blocks("ci", "console", "Prepare the repository")[1] + "git push -q origin main")
+        team.edit(CONFIGURATION, lambda values: values.update(holdfast_node_archive=newer))
+        team.merge()
+        team.job("GitLab", "apply", MAIN, SNAPSHOT_DIR=str(tmp_path / "mounted"))
+        assert len(list((tmp_path / "mounted").glob("*.snap"))) == 1
+        assert not list(team.clone.rglob("*.snap"))
+        ca = str(team.work / "clusters/production/pki/ca.pem")
+        assert "9.0.0" in requests.get(f"{team.url}/v1/sys/seal-status", verify=ca, timeout=30).json()["version"]
