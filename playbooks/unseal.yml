@@ -6,13 +6,13 @@
 # instead. A server of OpenBao or Vault that has missed a rekey gets the old keys. If a server lacks the current data
 # key, the report has the command for its restart.
 #
-# The servers that a quorum recovery on this controller has left out stay sealed.
+# While a leader serves, the servers are unsealed one at a time. The play stops at the first that does not follow it.
 #
 # If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true.
 # Their controllers need only the cluster's CA certificate. The servers unseal when the threshold is reached.
 #
 # Decisions: plugins/plugin_utils/_features/seal/, starting with playbooks.py
-# Keys of holdfast_plan: plugins/plugin_utils/_plan/plan.py
+# Keys of holdfast_plan: plugins/plugin_utils/_features/seal/plan.py, and the types that it extends
 - name: Unseal the servers
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true)) }}"
   strategy: linear
@@ -31,6 +31,8 @@
         - name: Unseal the servers through the API
           holdfast.raft.raft_unseal:
             url: "{{ holdfast_plan.play_urls }}"
+            watched: "{{ holdfast_plan.api.url }}"
+            last: "{{ holdfast_plan.lost_urls }}"
             recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
             old_keys_dir: "{{ holdfast_plan.old_keys }}"
             ignore: "{{ ['uninitialized'] if _hf_partial else [] }}"

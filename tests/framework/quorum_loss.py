@@ -7,7 +7,11 @@ import hashlib
 import json
 import pathlib
 import shutil
+import subprocess
 
+import requests
+
+from ansible_collections.holdfast.raft.plugins.module_utils._base.products import HOLDFAST, kind_of
 from framework.waiting import until
 from tools.local_cluster import LocalCluster
 
@@ -106,3 +110,59 @@ def check_recovered(cluster: LocalCluster, arguments: tuple[str, ...]) -> None:
     assert [len(copies(cluster, name)) for name in ("n2", "n4")] == [1, 1]
     assert list(cluster.state.glob("cluster-snapshots/*.snap"))
     assert cluster.play("recover_quorum", *arguments).changed == 0
+
+
+def check_old_members_elect_no_leader(cluster: LocalCluster) -> None:
+    """Recover n1 at a cluster port that n2 and n3 do not know, start those again, and unseal from any controller."""
+    cluster.use_hosts("n1", "n2", "n3")
+    cluster.play("build")
+    assert cluster.inventory is not None
+    inventory = json.loads(cluster.inventory.read_text())
+    new_port = int(cluster.url("n4").rpartition(":")[2])
+    inventory["all"]["children"]["holdfast"]["hosts"]["n1"]["holdfast_node_cluster_addr"] = (
+        f"https://127.0.0.1:{new_port}"
+    )
+    boots = [supervisor_command(cluster, name) for name in ("n2", "n3")]
+    for name in ("n2", "n3"):
+        cluster.stop(name)
+    cluster.inventory.write_text(json.dumps(inventory))
+    disconnect(cluster, "n2", "n3")
+    wait_for_no_leader(cluster, "n1")
+    cluster.play("recover_quorum", *CONFIRMED, "-e", "holdfast_remove=n2,n3")
+    cluster.inventory.write_text(json.dumps(inventory))
+    supervisors = [subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for command in boots]
+
+    def check_refusal(*arguments: str) -> None:
+        output = cluster.play("unseal", "-eholdfast_wait_timeout=3", *arguments, fails=True).output
+        assert "does not follow the leader" in " ".join(output.split())
+        unsealed = [name for name in ("n2", "n3") if not cluster.get("sys/seal-status", name)["sealed"]]
+        assert len(unsealed) <= most_unsealed
+        assert cluster.get("sys/leader")["is_self"]
+
+    until(lambda: all(responds(cluster, name) for name in ("n2", "n3")))
+    is_holdfast = kind_of(cluster.get("sys/seal-status")) == HOLDFAST
+    most_unsealed = 0 if is_holdfast else 1  # A sealed holdfast server votes.
+    cluster.session().put(f"{cluster.url('n1')}/v1/sys/seal", timeout=20).raise_for_status()
+    check_refusal()
+    (cluster.state / "cluster" / "cluster.json").unlink()  # A key holder's controller does not have it.
+    for limit in ("all", "n2", "n3"):
+        if limit == "all" or cluster.get("sys/seal-status", limit)["sealed"]:
+            check_refusal(f"--limit={limit}")
+
+    cluster.play("recover_quorum", *CONFIRMED)
+    for supervisor in supervisors:
+        supervisor.wait()
+    assert set(cluster.members()) == {"n1", "n2", "n3"}
+
+
+def supervisor_command(cluster: LocalCluster, name: str) -> list[str]:
+    """Return the command with which a server's host would start it after a reboot."""
+    pid = json.loads((cluster.state / "cluster" / "run" / name / "state.json").read_text())["supervisor"]
+    return pathlib.Path(f"/proc/{pid}/cmdline").read_text().split("\0")[:-1]
+
+
+def responds(cluster: LocalCluster, name: str) -> bool:
+    try:
+        return bool(cluster.get("sys/seal-status", name))
+    except requests.ConnectionError:
+        return False

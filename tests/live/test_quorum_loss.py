@@ -100,3 +100,7 @@ def test_unmanaged_servers_recover_at_new_addresses_without_a_bare_host(installe
         "sec-2": two["cluster_addr"],
     }
     assert installed.ask("GET", "kv/a").json()["data"] == {"v": "kept"}
+
+
+def test_unseal_gives_a_recovered_cluster_no_second_leader(cluster: LocalCluster) -> None:
+    quorum_loss.check_old_members_elect_no_leader(cluster)

@@ -134,3 +134,8 @@ def test_roles_change_together_and_recovered_non_voters_can_be_promoted(built_cl
     del cluster.variables["holdfast_node_non_voter"]
     cluster.play("build", "-e", "holdfast_remove=n3")
     assert cluster.members() == {"n1": True, "n2": True}
+
+
+@pytest.mark.gate
+def test_unseal_gives_a_recovered_cluster_no_second_leader(cluster: LocalCluster) -> None:
+    quorum_loss.check_old_members_elect_no_leader(cluster)

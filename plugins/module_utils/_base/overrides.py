@@ -54,7 +54,6 @@ TAKEOVER = Check("takeover", "move the leadership although a possible successor 
 CLOSED_PORTS = Check("closed_ports", "add a server although a port between two hosts is closed")
 UNHEALTHY_VOTERS = Check("unhealthy_voters", "remove a server although the healthy voters are then no quorum")
 FENCING = Check("fencing", "recover a quorum although the lost servers could reach the recovered ones")
-FORMER_MEMBERS = Check("former_members", "unseal a server that a quorum recovery has left out")
 STATUS_PROBLEMS = Check("status_problems", "adopt servers for which the playbook status reports a problem")
 # Certificates and keys
 YOUNG_CERTIFICATES = Check("young_certificates", "replace certificates that are less than a day old")

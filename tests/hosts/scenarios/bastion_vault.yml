@@ -21,7 +21,8 @@ steps:
     without: [vault2, vault3]
   - shell: ip link set vault2 up && ip link set vault3 up
   - play: unseal
-    fails: 'vault2, vault3: not unsealed'
+    variables: {holdfast_wait_timeout: 15}
+    fails: does not follow the leader
     without: [vault2, vault3]
   - play: recover_quorum
     variables: {holdfast_confirm: production}

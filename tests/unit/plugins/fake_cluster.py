@@ -377,7 +377,11 @@ class FakeNode:
 
     def join_status(self) -> dict[str, t.Any]:
         if not self.trying:
-            return {"pending": False, "since": None, "attempts": 0, "candidates": []}
+            status = {"pending": False, "since": None, "attempts": 0, "candidates": []}
+            if self.sealed and self.cluster and not self.removed:
+                has_leader = self.stuck_at >= self.cluster.index
+                status.update(has_leader=has_leader, raft_applied_index=min(self.cluster.index, self.stuck_at))
+            return status
         self.trying += 1
         candidates = [
             {"address": "10.0.0.9:8200", "class": "no_answer"},

@@ -6,11 +6,10 @@
 
 from __future__ import annotations
 
-from ....module_utils._base import overrides
 from ..._plan import validation
 from ..._plan.playbook import Home, Lock, Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
-from . import changes, former_members, report, steps
+from . import changes, report, steps
 
 SEAL = Playbook[RunInputs](
     "seal",
@@ -26,10 +25,9 @@ UNSEAL = Playbook[RunInputs](
     lock=Lock.NEVER,
     home=Home.OWN_OR_EMPTY,
     variables=("holdfast_partial",),
-    overrides=(overrides.FORMER_MEMBERS,),
     rules=(validation.check_in_service,),
     steps={
-        "read": Step(former_members.leave_out, Stage.READ),
+        "read": Step(steps.plan_unseal, Stage.READ),
         "check_result": Step(steps.check_unseal),
     },
     sends_secrets=False,

@@ -14,13 +14,13 @@ from ....module_utils._cluster.seal.rekey import BEFORE
 from ....module_utils._features.servers.data_key import can_miss_key
 from ....module_utils._features.servers.returned import Returned
 from ..._ansible.result_channel import warning_line
-from ..._plan import changes, command_line, login_options
+from ..._plan import changes, command_line, login_options, members
 from ..._plan.modules import NO_TOKEN, RunModule
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
 from ..servers import data_key
 from ..status import closing, leaders, successors
-from . import former_members
+from .plan import UnsealPlan
 
 CATCH_UP_TIMEOUT_S = 15
 NO_RESTARTS = "unseal uses only the API"
@@ -36,9 +36,23 @@ def warn_of_new_leader(inputs: RunInputs, run_module: RunModule, _plan: Plan) ->
     return {}
 
 
+def plan_unseal(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> UnsealPlan:
+    """Plan to unseal the lost hosts of a quorum recovery last, so that the recovered servers lead by then.
+
+    A lost host in holdfast_remove stays sealed. With an active zone, all hosts there belong to the lost site.
+    """
+    lost = members.lost_hosts(inputs.paths.mark)
+    left_out = [host for host in inputs.removed if host in lost or inputs.active_zone]
+    hosts = [host for host in inputs.groups[inputs.group] if host in inputs.play_hosts and host not in left_out]
+    servers = inputs.servers(hosts)
+    return {
+        "play_urls": [server.url for server in servers.values()],
+        "lost_urls": [server.url for host, server in servers.items() if host in lost],
+    }
+
+
 def check_unseal(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Run the closing check, and report the servers that needed no key, and those that need a restart."""
-    former_members.check_none_was_left(inputs, plan)
     hosts = [host for host in inputs.play_hosts if "before" in plan and host in plan["before"]["unsealed"]]
     notes = [f"already unsealed: {', '.join(hosts)}"] if hosts else []
     returned = _read_returned(inputs, run_module, plan)

@@ -98,6 +98,7 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     activates_first: bool  # raft_bootstrap unseals the first server, and may wait until it leads.
     new_cluster: Options  # the number of keys, their threshold and their holders, for a new cluster or a rekey
     unseal_ignores: list[str]  # the states of servers that raft_unseal skips
+    watched_urls: list[str]  # the servers that must follow the leader before raft_unseal opens another one
     enables_audit: bool  # The run enables the audit devices through the API, as the product cannot declare them.
     serves: bool  # The cluster is unsealed at the end of the run.
     configures: bool  # The run applies holdfast_config.

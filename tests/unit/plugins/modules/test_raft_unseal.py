@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 from __future__ import annotations
 
+import itertools
 import json
 import pathlib
 import typing as t
@@ -222,6 +223,7 @@ def test_a_hung_server_does_not_block_the_others(
 ) -> None:
     """It accepts the connection but responds only after all others are unsealed."""
     hung, found = lab.nodes["n2"], []
+    hung.delay = 30  # The search for a leader gives up on it.
 
     def answer(*request: t.Any, said: t.Any = hung.answer) -> t.Any:
         if not found:
@@ -335,3 +337,90 @@ def test_a_timeout_names_the_servers_that_do_not_respond(lab: Lab, cluster: Fake
     with pytest.raises(ModuleFailed, match="timed out after 3 s") as caught:
         run(params(lab, shares=cluster.shares, wait_timeout=3))
     assert caught.value.result["not_answering"] == [lab.nodes["n3"].url]
+
+
+def sealed_servers(lab: Lab) -> list[str]:
+    return [name for name, node in lab.nodes.items() if node.sealed]
+
+
+def keep_old_data(lab: Lab, name: str, index: int, leader: str = "n1") -> None:
+    """Let a server report a log that never changes, like a member that a quorum recovery has left out."""
+    status = {"leader_address": lab.nodes[leader].url, "raft_applied_index": index, "raft_committed_index": index}
+    lab.nodes[name].responses["sys/leader"] = (200, status)
+
+
+@pytest.mark.parametrize(("lead", "leader"), [(-1, "n1"), (5, "n1"), (0, "n3")], ids=["behind", "ahead", "other"])
+def test_only_one_old_member_is_ever_unsealed(lab: Lab, cluster: FakeCluster, lead: int, leader: str) -> None:
+    for name in ("n2", "n3"):
+        keep_old_data(lab, name, cluster.index + lead, leader)
+    everything = params(lab, shares=cluster.shares, wait_timeout=1)
+    with pytest.raises(ModuleFailed, match="does not follow the leader"):
+        run(everything)
+    (sealed,) = sealed_servers(lab)
+
+    limited = {**everything, "url": [lab.nodes[sealed].url], "watched": everything["url"]}
+    for again in (everything, limited, {**everything, "partial": True}, {**everything, "wait": False}):
+        with pytest.raises(ModuleFailed, match="does not follow the leader"):
+            run(again)
+    assert ("PUT", "sys/unseal") not in lab.nodes[sealed].requests
+
+
+def test_an_old_member_that_comes_alone_fails_the_task(lab: Lab, cluster: FakeCluster) -> None:
+    lab.nodes["n2"].sealed = False
+    keep_old_data(lab, "n3", cluster.index - 1)
+    with pytest.raises(ModuleFailed, match="does not follow the leader"):
+        run(params(lab, shares=cluster.shares, wait_timeout=1))
+
+
+def test_a_sealed_holdfast_server_must_follow_before_it_gets_keys(lab: Lab, cluster: FakeCluster) -> None:
+    for node in lab.nodes.values():
+        node.holdfast = True
+    lab.nodes["n2"].stuck_at = cluster.index - 1
+    with pytest.raises(ModuleFailed, match="does not follow the leader"):
+        run(params(lab, shares=cluster.shares, wait_timeout=1))
+    assert sealed_servers(lab) == ["n2"]
+
+
+def test_a_member_that_is_catching_up_blocks_no_other(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    cluster.index = 10**6
+    index = itertools.count(1)
+    for name in ("n2", "n3"):
+        status = lab.nodes[name].leader
+        monkeypatch.setattr(lab.nodes[name], "leader", lambda old=status: {**old(), "raft_applied_index": next(index)})
+    assert len(run(params(lab, shares=cluster.shares))["unsealed"]) == 2
+
+
+def test_a_dead_host_blocks_no_other_beside_a_leader(lab: Lab, cluster: FakeCluster) -> None:
+    lab.nodes["n2"].stop()
+    assert run(params(lab, shares=cluster.shares, ignore=["unreachable"]))["unsealed"] == [lab.nodes["n3"].url]
+
+
+def test_without_a_leader_all_servers_are_unsealed(lab: Lab, cluster: FakeCluster) -> None:
+    lab.nodes["n1"].stop()
+    for name in ("n2", "n3"):
+        keep_old_data(lab, name, cluster.index - 1)
+    assert len(run(params(lab, shares=cluster.shares, ignore=["unreachable"], wait=False))["unsealed"]) == 2
+
+
+def test_the_last_servers_find_the_leader_that_the_others_have_elected(lab: Lab, cluster: FakeCluster) -> None:
+    lab.nodes["n1"].sealed = True
+    for name in ("n2", "n3"):
+        keep_old_data(lab, name, cluster.index - 1)
+    last = [lab.nodes[name].url for name in ("n2", "n3")]
+    with pytest.raises(ModuleFailed, match="does not follow the leader"):
+        run(params(lab, shares=cluster.shares, last=last, wait_timeout=1))
+    assert sealed_servers(lab) in (["n2"], ["n3"])
+
+
+def test_a_leader_that_stops_responding_lifts_no_refusal(
+    lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for name in ("n2", "n3"):
+        keep_old_data(lab, name, cluster.index - 1)
+    status = lab.nodes["n1"].leader
+    monkeypatch.setattr(lab.nodes["n1"], "leader", lambda: {**status(), "is_self": len(sealed_servers(lab)) == 2})
+    with pytest.raises(ModuleFailed, match="does not follow the leader"):
+        run(params(lab, shares=cluster.shares, wait_timeout=1))
+    assert len(sealed_servers(lab)) == 1

@@ -120,39 +120,18 @@ def home(tmp_path):
     return variables
 
 
-def unseal(home, initialized=True, info=None, **variables):
-    """Return the inputs and the plan of unseal, while n2 and n3 respond."""
-    nodes = [{"url": url, "reachable": True, "initialized": initialized, "sealed": True} for url in URLS[1:]]
-    servers = Servers(statuses={"nodes": nodes}, raft_info=info or {"failed": True})
-    inputs = run_inputs("unseal", **home, **variables)
-    return inputs, {**inputs.described(), **step("unseal", "read")(inputs, servers, {})}
+def test_unseal_opens_the_lost_hosts_last_unless_they_are_removed(home):
+    plan = step("unseal", "read")(run_inputs("unseal", **home), Servers(), {})
+    assert (plan["play_urls"], plan["lost_urls"]) == (URLS, URLS[1:])
+    plan = step("unseal", "read")(run_inputs("unseal", **home, holdfast_remove="n1,n2"), Servers(), {})
+    assert (plan["play_urls"], plan["lost_urls"]) == ([URLS[0], URLS[2]], URLS[2:])
 
 
-def test_unseal_opens_only_the_recovered_servers_and_names_the_others(home):
-    inputs, plan = unseal(home)
-    assert plan["play_urls"] == URLS[:1]
-    with pytest.raises(RaftError, match=r"n2, n3: not unsealed.*recover_quorum.yml -e holdfast_confirm=holdfast$"):
-        step("unseal", "check_result")(inputs, Servers(), plan)
-    with pytest.raises(RaftError, match="n2, n3: not unsealed"):
-        unseal(home, limit=["n2", "n3"])
-    assert unseal(home, holdfast_remove="n2,n3")[1]["play_urls"] == URLS[:1]
-
-
-def membership(leader):
-    return {"leader": leader, "members": [{"node_id": name, "api_address": ""} for name in ("n1", "n2", "n3")]}
-
-
-@pytest.mark.parametrize(
-    ("options", "urls"),
-    [
-        ({"initialized": False}, URLS),
-        ({"holdfast_override": "former_members"}, URLS),
-        ({"info": membership(URLS[0])}, URLS),
-        ({"info": membership(URLS[1])}, URLS[:1]),
-    ],
-)
-def test_unseal_opens_a_lost_host_that_is_wiped_or_a_member_again(home, options, urls):
-    assert unseal(home, **options)[1]["play_urls"] == urls
+@pytest.mark.parametrize(("roles", "watched"), [([], URLS), (["n1"], URLS), (["n1", "n2", "n3"], [])])
+def test_build_unseals_only_known_members_without_waiting_for_them_to_follow(roles, watched):
+    hosts = {peer.node_id: {"_holdfast_node_seen": {"has_data": True, "storage": "raft"}} for peer in OLD_PEERS}
+    servers = Servers(preflight={**JUDGED, "roles": dict.fromkeys(roles, "voter")})
+    assert step("build", "plan")(run_inputs(hosts=hosts), servers, {})["watched_urls"] == watched
 
 
 @pytest.mark.parametrize(
