@@ -20,9 +20,9 @@ from ..._base.products import HOLDFAST
 from ..._base.waiter import Waiter
 from ..._http.client import Client, Settings
 from ..models import Node
-from ..raft.public_status import is_foreign
 from ..session import RAFT, read_nodes, try_node
 from ..workers import for_each, impatient
+from .public_status import is_foreign
 
 
 class LeaderGuard:
