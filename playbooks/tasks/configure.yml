@@ -12,6 +12,7 @@
       {{ holdfast_confirm | default('', true) | string == holdfast_plan.name
          and not (_hf_rebuilt | default(false) or holdfast_plan.switchover | default('') | length > 0) }}
     show_drift: "{{ holdfast_config_show_drift | default('') | holdfast.raft.flag(false) }}"
+    drift_ignore: "{{ holdfast_config_drift_ignore | default([], true) | holdfast.raft.names }}"
     show_policies: "{{ holdfast_config_show_policies | default('') | holdfast.raft.flag(false) }}"
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_configured

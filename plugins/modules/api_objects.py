@@ -112,6 +112,14 @@ options:
     type: bool
     default: false
     version_added: 0.10.0
+  drift_ignore:
+    description:
+      - The API paths that another tool manages. RV(drift) leaves them out, with everything below them.
+      - A path may end in C(*), as in V(sys/policies/acl/team-*).
+    type: list
+    elements: str
+    default: []
+    version_added: 0.11.0
   show_policies:
     description: Also return RV(policies).
     type: bool
@@ -229,6 +237,7 @@ from ..module_utils._cluster import module_base, token
 from ..module_utils._features.configure import entries, permissions, pruning
 from ..module_utils._features.configure.change import Change
 from ..module_utils._features.configure.namespaces import Namespace
+from ..module_utils._features.drift.ignored import Ignored
 
 
 def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:
@@ -285,6 +294,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         wanted = entries.parse(params["objects"])
         prune = pruning.parse(params["prune"])
         resend = [entries.api_path(path) for path in params["resend"]]
+        ignored = Ignored.parse(params["drift_ignore"])
         configuration = entries.Configuration(
             wanted, prune, resend, params["resend_write_only"], params["allow_unmount"]
         )
@@ -303,7 +313,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         if not module.check_mode:
             job.write()
             job.delete()
-        drift = job.drift() if params["show_drift"] else []
+        drift = [item for item in job.drift() if not ignored.has(item.path)] if params["show_drift"] else []
     except RaftError as exc:
         exc.details.update(outcome(job.done))
         raise
@@ -348,6 +358,7 @@ def main() -> None:
         "resend_write_only": {"type": "bool", "default": False},
         "allow_unmount": {"type": "bool", "default": False},
         "show_drift": {"type": "bool", "default": False},
+        "drift_ignore": {"type": "list", "elements": "str", "default": []},
         "show_policies": {"type": "bool", "default": False},
         "wait_timeout": {"type": "int", "default": 60},
     }

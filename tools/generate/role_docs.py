@@ -88,7 +88,8 @@ TASKS = {
     "Choose the software": "release release_mirror release_key release_checksum extras",
     "Configure the servers": "audit environment firewall",
     "Declare mounts and policies": (
-        "config config_prune config_resend config_resend_only config_show_drift config_show_policies export_file"
+        "config config_prune config_resend config_resend_only config_show_drift config_drift_ignore "
+        "config_show_policies export_file"
     ),
     "Seal and unseal": "seal secret_shares secret_threshold pgp_keys leave_sealed partial rotate_seal_key",
     "Store the keys": "home secrets_dir shares_file shares_command old_keys_dir",

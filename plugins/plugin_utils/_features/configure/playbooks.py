@@ -12,6 +12,7 @@ from . import changes, rules, shipped_policies
 
 CONFIG_VARIABLES = (
     "holdfast_config",
+    "holdfast_config_drift_ignore",
     "holdfast_config_prune",
     "holdfast_config_resend",
     "holdfast_config_resend_only",

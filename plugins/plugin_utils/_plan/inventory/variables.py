@@ -259,6 +259,9 @@ SETTINGS = {
         "The API objects to manage, such as mounts, policies, roles and users. Each entry has `path`, `data`, "
         "`write_only`, `create_only`, `state` and `delete_data`.",
     ),
+    "holdfast_config_drift_ignore": Setting(
+        "list", "The API paths that another tool manages. The drift report leaves them out, with all below them."
+    ),
     "holdfast_config_prune": Setting(
         "list", "API paths below which every object that holdfast_config does not name is deleted."
     ),
@@ -269,7 +272,7 @@ SETTINGS = {
         "list", "The paths of the entries to send again with all their values, such as a user's password."
     ),
     "holdfast_config_show_drift": Setting(
-        "bool", "Also list the mounts without an entry, and undeclared fields that are not defaults.", default="false"
+        "bool", "Also list the objects without an entry, and undeclared fields that are not defaults.", default="false"
     ),
     "holdfast_config_show_policies": Setting(
         "bool", "Also print the policies that a dry run and a real run of holdfast_config need.", default="false"

@@ -136,7 +136,8 @@ def test_each_variable_of_build_is_refused_in_an_import_or_repeated_or_meant_for
     refused = {name for name in BUILD_VARIABLES if import_warnings([name])}
     assert {"holdfast_audit", "holdfast_seal", "holdfast_release", "holdfast_node_settings"} <= refused
     of_one_run = (
-        "adopt_home allow_ephemeral config_resend config_resend_only config_show_drift config_show_policies confirm "
+        "adopt_home allow_ephemeral config_drift_ignore config_resend config_resend_only config_show_drift "
+        "config_show_policies confirm "
         "force leave_sealed node_backup_id node_restart_pending override pgp_keys pki_new_ca remove report_file "
         "restart secret_shares secret_threshold state_dir token wait_timeout"
     )
