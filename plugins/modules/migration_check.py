@@ -52,7 +52,7 @@ options:
     version_added: 0.4.0
   types:
     description: The plugins of a new OpenBao cluster, as lists below C(auth), C(secret) and C(database). The default is
-      those of OpenBao 2.6.
+      those that O(to_version) has built in, or else those of OpenBao 2.6.
     type: dict
     version_added: 0.5.0
   known_secrets:

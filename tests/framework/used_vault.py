@@ -13,9 +13,12 @@ import http.server
 import threading
 import typing as t
 
+from framework.products import HAS_LDAP
+
 # Sends POST to a path with the keyword arguments as its body, and returns the response's JSON.
 Write = t.Callable[..., t.Any]
 NOWHERE = "127.0.0.1:1"
+MISSING_TYPES = set() if HAS_LDAP else {"ldap", "radius", "kerberos"}
 TOKEN = {
     "token_policies": ["app"],
     "token_ttl": "20m",
@@ -34,7 +37,7 @@ LDAP = {
 DECLARED = {
     "auth/machines/role/legacy:alias_metadata",
     "auth/runners/config:jwks_pairs",
-    "auth/ldap/config:enable_samaccountname_login",
+    *(["auth/ldap/config:enable_samaccountname_login"] if HAS_LDAP else []),
     "pki/roles/strict:serial_number_source",
     "transit/keys/webhooks:type",
 }
@@ -46,9 +49,12 @@ NEEDS_A_DATABASE = "database/config/pg:verify_connection"
 def fill(write: Write) -> None:
     """Store what moves to OpenBao."""
     for kind in ("pki", "transit", "ssh", "totp", "database", "ldap", "kubernetes", "rabbitmq"):
-        write(f"sys/mounts/{kind}", type=kind, description=f"the {kind} of the team", config={"max_lease_ttl": "9000h"})
+        if kind not in MISSING_TYPES:
+            description = f"the {kind} of the team"
+            write(f"sys/mounts/{kind}", type=kind, description=description, config={"max_lease_ttl": "9000h"})
     for kind in ("cert", "ldap", "radius", "kerberos"):
-        write(f"sys/auth/{kind}", type=kind, config={"listing_visibility": "unauth"})
+        if kind not in MISSING_TYPES:
+            write(f"sys/auth/{kind}", type=kind, config={"listing_visibility": "unauth"})
     for kind, path in (
         ("approle", "machines"),
         ("userpass", "people"),
@@ -181,7 +187,8 @@ def fill(write: Write) -> None:
         "sys/config/auditing/request-headers/X-Request-Id": {"hmac": True},
     }
     for path, body in objects.items():
-        write(path, **body)
+        if MISSING_TYPES.isdisjoint(path.split("/")):
+            write(path, **body)
 
 
 @contextlib.contextmanager
@@ -205,6 +212,7 @@ def add_what_openbao_lacks(write: Write, jwks_url: str) -> None:
     write("auth/machines/role/legacy", alias_metadata={"team": "a"})
     write("sys/auth/runners", type="jwt")
     write("auth/runners/config", jwks_pairs=[{"jwks_url": jwks_url}])
-    write("auth/ldap/config", enable_samaccountname_login=True)
+    if HAS_LDAP:
+        write("auth/ldap/config", enable_samaccountname_login=True)
     write("pki/roles/strict", allow_any_name=True, serial_number_source="json")
     write("transit/keys/webhooks", type="hmac", key_size=32)

@@ -17,6 +17,7 @@ from framework import experiments, used_engines, used_vault
 from framework.busy_clients import BusyClients
 from framework.drills import needs_bwrap
 from framework.migrations import BACK, BUILD, CHECK, MOVE, VALUE, Pair, Side
+from framework.products import OPENBAO_VERSION
 from framework.single_server import Api, transit_seal
 
 from tools import live_server
@@ -190,8 +191,11 @@ def test_a_move_to_openbao_keeps_a_behaviour_or_asks(clusters: Clusters, tmp_pat
     assert with_certificate(pair.old, "auth/token/renew", token=token).ok
     old.call("sys/policies/acl/helpdesk", policy=experiments.rule("auth/*", 'denied_parameters = {policies = ["a"]}'))
 
-    assert findings(pair.run(*CHECK, fails=True)) == {"cert-renewal", "parameter-values"}
-    assert "must log in again" in pair.run(*MOVE, "-e", "holdfast_leave_behind=cert-renewal,parameter-values")
+    expected = {"cert-renewal", "parameter-values"}
+    if OPENBAO_VERSION >= (2, 7, 4):
+        expected.add("parameter-forms")
+    assert findings(pair.run(*CHECK, fails=True)) == expected
+    assert "must log in again" in pair.run(*MOVE, "-e", f"holdfast_leave_behind={','.join(expected)}")
     assert experiments.works(api(pair.new), "pki/issue/ec", common_name="a")
     assert not experiments.is_backdated(api(pair.new), "issue/ec")
     assert not with_certificate(pair.new, "auth/token/renew", token=token).ok

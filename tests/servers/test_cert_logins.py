@@ -14,7 +14,7 @@ import yaml
 from framework import ROOT
 from framework.configurations import entry, settles
 from framework.processes import PORTS
-from framework.products import IS_VAULT, LIVE, PRODUCTS
+from framework.products import IS_VAULT, LIVE, OPENBAO_VERSION, PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 from test_converted_identity import dropped, move
 from test_converter import convert, saved
@@ -114,6 +114,8 @@ def test_both_products_give_the_same_verdicts_and_responses(pair):
     if IS_VAULT:
         del actual["token_strictly_bind_ip"]
         expected = {name: expected[name] for name in actual}
+    if OPENBAO_VERSION >= (2, 7, 4):  # It stores only the newer names of these.
+        actual = {name: value for name, value in actual.items() if name not in ("bound_cidrs", "policies", "ttl")}
     assert actual == expected
 
 

@@ -12,7 +12,7 @@ import typing as t
 
 import pytest
 from framework import kubernetes_api
-from framework.products import LIVE
+from framework.products import HAS_LDAP, LIVE
 from framework.single_server import HOLDFAST, Api, SingleServer
 from test_converter import accept_all, convert, saved
 from test_migration_proof import (
@@ -61,6 +61,15 @@ def enable(server: Api, mount: str, kind: str, **more: object) -> str:
     """Enable an auth method, and return its accessor."""
     call(server, f"sys/auth/{mount}", {"type": kind, **more})
     return str(read(server, "sys/auth")[f"{mount}/"]["accessor"])
+
+
+def enable_staying(server: Api) -> str:
+    """Enable an auth method that cannot move to holdfast, and return its accessor."""
+    if HAS_LDAP:
+        return enable(server, "staying", "ldap")
+    accessor = enable(server, "staying", "jwt")
+    call(server, "auth/staying/cel/role/r", {"cel_program": {"expression": "false"}})
+    return accessor
 
 
 def log_in(server: Api, name: str) -> Json:
@@ -119,7 +128,7 @@ def test_local_aliases_and_the_tokens_of_unusual_entities_move_in(inward: tuple[
         call(old, f"identity/entity/id/{auth['entity_id']}", {"policies": ["app"]})
     kept = create(old, "entity", name="kept", policies=["app"])
     call(old, "identity/entity/merge", {"from_entity_ids": [users["merged"]["entity_id"]], "to_entity_id": kept})
-    create(old, "entity-alias", name="stays", mount_accessor=enable(old, "ldap", "ldap"), canonical_id=kept)
+    create(old, "entity-alias", name="stays", mount_accessor=enable_staying(old), canonical_id=kept)
     call(old, f"identity/entity/id/{users['disabled']['entity_id']}", {"disabled": True})
     call(old, f"identity/entity/id/{users['deleted']['entity_id']}", method="DELETE")
     for name in read(old, "sys/raw/sys/token/id/?list=true")["keys"]:  # The API sets this only in batch tokens.
@@ -156,7 +165,7 @@ def test_an_external_group_without_an_alias_loses_its_members(inward: tuple[Sing
 @gate
 def test_the_report_names_external_groups_that_no_login_will_update(inward: tuple[SingleServer, SingleServer]) -> None:
     old, _new = inward
-    for name, accessor in (("updated", enable_jwt(old)), ("frozen", enable(old, "ldap", "ldap"))):
+    for name, accessor in (("updated", enable_jwt(old)), ("frozen", enable_staying(old))):
         create(
             old,
             "group-alias",
@@ -298,8 +307,15 @@ def templated_policies(server: SingleServer) -> set[str]:
     call(server, f"identity/entity/id/{auth['entity_id']}", {"metadata": METADATA})
     for group in ("team", "a.team"):
         create(server, "group", name=group, member_entity_ids=[auth["entity_id"]])
-    allowed = call(server, "sys/capabilities", {"token": auth["client_token"], "paths": paths})["data"]
-    return {path for path in paths if "read" in allowed[path]}
+    readable = set()
+    for path in paths:  # In OpenBao, one unusable value fails all policies of a token. So each gets its own token.
+        token = new_user(server, "ann", policies=[path.partition("/")[0]])["client_token"]
+        response = server.request("POST", "sys/capabilities", {"token": token, "paths": [path]})
+        assert response.ok or "forbidden value" in response.text, response.text
+        if response.ok and "read" in response.json()["data"][path]:
+            readable.add(path)
+    new_user(server, "ann", policies=[path.partition("/")[0] for path in paths])
+    return readable
 
 
 def refused_policies(report: Json) -> set[str]:
@@ -318,14 +334,21 @@ def test_a_template_that_would_give_an_entity_more_is_refused(products: str, tmp
         ):
             to = product(new.program)
             converts = (product(old.program), to) != ("vault", "openbao")
-            refused = refused_policies(
-                dry_run(old, to) if converts else run_module(migration_check.main, old.options(to=to))
-            )
+            report = dry_run(old, to) if converts else run_module(migration_check.main, old.options(to=to))
+            refused = refused_policies(report)
             gained = {path.partition("/")[0] for path in after - before} - {
                 "grant-plus"
             }  # With the value a+b, that rule still names only the entity's own path.
             by_version = {"grant-star", "deny-star", "deny-plus"} if "vault" in (first, second) else set()
-            assert gained
+            failing = {"deny-slash", "deny-star", "deny-plus"}  # In OpenBao, these fail their tokens.
+            if to == "openbao":
+                by_version |= failing
+            elif product(old.program) == "openbao":  # Such a token works again, which needs consent.
+                [consent] = [entry["what"] for entry in report["left_behind"] if entry["name"] == "template-values"]
+                assert all(name in consent for name in failing)
+                by_version |= gained & failing
+                gained -= failing
+            assert gained or not converts
             assert gained <= refused <= gained | by_version, to
 
 
@@ -447,6 +470,9 @@ def test_a_pod_logs_in_and_renews_after_a_move(direction: str, tmp_path: pathlib
             assert dropped(move(old, new, *(auth["client_token"] for auth in logins.values()))) == set()
             for name, auth in logins.items():
                 client, again = Api(new.url, auth["client_token"]), pod_login(new, name)
+                if direction == "out" and binds:  # OpenBao needs the login's JWT, which holdfast has not stored.
+                    assert not client.request("POST", "auth/token/renew-self", {}).ok
+                    client = Api(new.url, again["client_token"])
                 assert call(client, "auth/token/renew-self", {"increment": "2h"})["auth"]["lease_duration"] == 7200
                 assert (again["entity_id"], reads(new, again), reads(new, auth)) == (auth["entity_id"], True, True)
                 assert (

@@ -21,7 +21,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from framework import used_vault
-from framework.products import LIVE, LIVE_GATE
+from framework.products import HAS_LDAP, LIVE, LIVE_GATE
 from framework.single_server import HOLDFAST, Api, SingleServer
 from framework.waiting import until
 
@@ -409,7 +409,12 @@ def test_the_recorded_fields_are_those_of_openbao(tmp_path: pathlib.Path) -> Non
     with started(LIVE, tmp_path) as server, Reader(
         Client(server.url, Settings(token=server.token, user_urls=(server.url,)))
     ) as reader:
-        assert openbao_fields.fields(reader) == FIELDS
+        declared = openbao_fields.fields(reader)
+        if HAS_LDAP:
+            assert declared == FIELDS
+        else:  # A later version may have more fields.
+            routes = [route for route in FIELDS if used_vault.MISSING_TYPES.isdisjoint(route.split("/"))]
+            assert [route for route in routes if not set(FIELDS[route]) <= set(declared[route])] == []
         assert run_module(StepFunction(server_work.read_new_cluster), server.options()).contents == []
         assert "holdfast-probe" not in server.request("GET", "sys/mounts").text + server.request("GET", "sys/auth").text
 
@@ -457,9 +462,9 @@ def test_vault_to_openbao(tmp_path: pathlib.Path) -> None:
         check_each_change(new, path, report, names)
         known = differences(new, path, report)
         call(new, "transit/keys/aes/rotate")
-        call(new, "auth/ldap/groups/g", {"policies": "other"})
+        call(new, "auth/people/users/u", {"token_policies": "other"})
         call(new, header, {"values": ["SAMEORIGIN"]})
-        assert set(differences(new, path, report)) - set(known) == {"transit/keys/aes", "auth/ldap/groups/g", header}
+        assert set(differences(new, path, report)) - set(known) == {"transit/keys/aes", "auth/people/users/u", header}
 
 
 @pytest.mark.gate

@@ -11,6 +11,7 @@ import typing as t
 
 from ..._base import hcl, kv
 from ..._base.errors import Forbidden
+from ..._base.products import version_numbers
 from ..._cluster import capabilities, lists, plugin_catalog
 from ..._cluster.audit import masked
 from ..._cluster.behaviour import rows
@@ -248,7 +249,8 @@ class Check:
         """Return whether the new cluster lacks the plugin of a mount or a database connection."""
         if name in ("", "database"):  # No catalog lists the database engine.
             return False
-        if name in (self._types or tables.DEFAULT_TYPES).get(kind, ()):
+        is_removed = not self._types and name in tables.NOT_IN_2_7 and version_numbers(self._to_version) >= (2, 7)
+        if name in (self._types or tables.DEFAULT_TYPES).get(kind, ()) and not is_removed:
             return False
         if self._reader.product != self._to:
             return True

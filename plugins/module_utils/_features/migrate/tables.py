@@ -213,6 +213,7 @@ DEFAULT_TYPES: t.Mapping[str, t.Collection[str]] = {
         )
     ),
 }
+NOT_IN_2_7 = ("kerberos", "ldap", "openldap", "radius")
 # OpenBao stores the other types of transit keys under different numbers than Vault.
 TRANSIT_KEY_TYPES = (
     *("aes128-gcm96", "aes256-gcm96", "chacha20-poly1305", "ed25519"),

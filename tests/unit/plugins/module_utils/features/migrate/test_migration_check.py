@@ -170,6 +170,8 @@ SUBSCRIBES = {f"{POLICIES}web": {"policy": RULES.replace("read", "subscribe")}}
             {"leave_behind": ["hub"]},
             "OpenBao cannot serve auth/hub/",
         ),
+        (mounted("people/", "openldap"), {"to_version": "2.6.6"}, ""),
+        (mounted("people/", "openldap"), {"to_version": "2.7.4"}, "OpenBao cannot serve people/"),
         (database("mssql"), {}, "uses mssql-database-plugin"),
         (database("postgresql"), {}, ""),
         (mounted("agent-registry/", "agent_registry"), {}, ""),
