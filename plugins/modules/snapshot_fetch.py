@@ -37,7 +37,7 @@ options:
     required: true
   snapshot:
     description:
-      - The name of a stored file, the ID of a cluster or a history for its newest snapshot, or V(latest).
+      - The name of a stored file, the ID of a cluster or a history for its newest snapshot, V(latest), or a time.
       - V(latest) fails with a list if the snapshots of several cluster IDs, or of sibling histories, come into
         question.
     type: str
@@ -82,6 +82,12 @@ path:
 candidates:
   description: The newest snapshot of the history in the cluster's record, and that of the controller's.
   returned: failure, if the running cluster's history is in doubt
+  type: list
+  elements: str
+  sample: []
+around:
+  description: The lines of a table with the snapshot and its neighbours.
+  returned: success
   type: list
   elements: str
   sample: []
@@ -155,12 +161,13 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
         elsewhere.check_is_here(name, own_files)
     except Refused as exc:
         if files:
-            advice = "Name a snapshot or an ID (in the playbooks restore and rebuild: holdfast_restore_from)"
+            advice = "Name a snapshot, a time or an ID (in the playbooks restore and rebuild: holdfast_restore_from)"
         else:
             advice = "Check `to` in the schedule, and that a directory is mounted"
         raise Refused(f"In {target.place}, {exc}. Nothing was changed. {advice}") from exc
+    files_by_then = choice.until(files, params["snapshot"])
     if running.startswith(name.cluster_id) and not choice.names_history(params["snapshot"]):
-        _check_one_candidate(target.place, choice.newest_of_each(files, name, now, possible_lineages))
+        _check_one_candidate(target.place, choice.newest_of_each(files_by_then, name, now, possible_lineages))
     directory = pathlib.Path(action_data["directory"])
     path = directory / f"holdfast-{file_safe(params['cluster_name'])}.fetched"
     for leftover in directory.parent.glob(f"ansible-tmp-*/{path.name}"):  # A killed run could not delete its copy.
@@ -176,11 +183,18 @@ def download(params: t.Mapping[str, t.Any], action_data: t.Mapping[str, t.Any]) 
         os.fchown(stream.fileno(), directory.stat().st_uid, -1)
         sha256 = target.download(name.file, stream.write)
     notes = choice.old_side_notes(files, name)
-    passed_over = choice.passed_over(files, name, now, running, lineage)
+    passed_over = choice.passed_over(files_by_then, name, now, running, lineage)
     if choice.names_history(params["snapshot"]):
         notes += passed_over.values()
         passed_over = {}
-    return {"file": name.file, "path": str(path), "sha256": sha256, "notes": notes, "passed_over": passed_over}
+    return {
+        "file": name.file,
+        "path": str(path),
+        "sha256": sha256,
+        "around": choice.around(files, name, now),
+        "notes": notes,
+        "passed_over": passed_over,
+    }
 
 
 def _check_one_candidate(place: str, candidates: t.Sequence[str]) -> None:

@@ -266,7 +266,7 @@ def test_a_cluster_that_allows_no_drill_fails_it_except_in_a_workflow(
     [
         ("--check", 0, "no snapshot is restored in check mode"),
         ("-eholdfast_drill_host=n9", 2, "must be one of the cluster's hosts in this run: n1"),
-        ("-eholdfast_drill_from=../x", 2, "must be a cluster ID or the name of a stored snapshot"),
+        ("-eholdfast_drill_from=../x", 2, "must be a time, a cluster ID or the name of a stored snapshot"),
         ("-eholdfast_restore_from=1a2b3c4d", 2, "set holdfast_drill_from"),
     ],
 )

@@ -11,6 +11,7 @@ import re
 import shutil
 import signal
 import sys
+import time
 import typing as t
 
 import pytest
@@ -101,6 +102,24 @@ def test_status_with_an_older_policy_or_without_a_record(stored: ScheduledJob) -
     server.request("DELETE", "sys/mounts/holdfast").raise_for_status()
     assert "no snapshot job has reported" in play(stored, "status", holdfast_token=token, fails=True)
     assert "is healthy" in play(stored, "status", holdfast_token=token, holdfast_snapshot_schedule=None)
+
+
+@pytest.mark.gate
+def test_the_command_of_a_dry_run_restores_its_snapshot_although_a_newer_one_arrives(stored: ScheduledJob) -> None:
+    chosen = stored.record.file
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    output = play(stored, "restore", "--check", holdfast_restore_from="latest")
+    (name,) = re.findall(r"holdfast\.raft\.restore -e holdfast_restore_from=([\w.-]+)", output)
+    assert name == chosen
+
+    time.sleep(1)  # Names have a resolution of one second.
+    token = stored.server.request("POST", "auth/token/create", {}).json()["auth"]["client_token"]
+    write(stored.server, "damaged")
+    stored.run(snapshot=True)
+    refusal = play(stored, "restore", holdfast_restore_from=now, holdfast_token=token, fails=True)
+    assert f"holdfast_restore_from={chosen}" in refusal
+    play(stored, "restore", holdfast_restore_from=name)
+    assert read(stored.server) == "kept"
 
 
 @pytest.mark.gate

@@ -260,8 +260,8 @@ JOBS = {
             Question(
                 "holdfast_restore_from",
                 "Stored snapshot",
-                "Instead of a file: the name of a scheduled snapshot, a cluster ID for that cluster's newest one, or "
-                "latest.",
+                "Instead of a file: the name of a scheduled snapshot, a cluster ID for that cluster's newest one, "
+                "latest, or a time such as 2026-03-01T02:40Z.",
             ),
             Question(
                 "holdfast_restore_shares_file",
@@ -290,7 +290,9 @@ JOBS = {
         "Rebuild a lost cluster on empty hosts, from its saved keys and a snapshot.",
         (
             Question("holdfast_snapshot_file", "File", f"{FILE}; empty: the newest stored snapshot."),
-            Question("holdfast_restore_from", "Stored snapshot", "Instead of a file: its name, or a cluster ID."),
+            Question(
+                "holdfast_restore_from", "Stored snapshot", "Instead of a file: its name, a time or a cluster ID."
+            ),
             Question("holdfast_take_over", "The old OpenBao or Vault is gone", choices=("false", "true")),
             Question("holdfast_confirm", "Name of the cluster", "Enter it to confirm the rebuild.", required=True),
             WAIT,

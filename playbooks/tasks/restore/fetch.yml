@@ -24,6 +24,11 @@
   become: "{{ holdfast_plan.members[_hf_holder.host].become }}"
   register: _hf_fetched
 
+- name: Show the snapshots around the chosen one
+  ansible.builtin.debug:
+    msg: "{{ _hf_fetched.around }}"
+  when: ansible_check_mode
+
 - name: Show the chosen snapshot
   ansible.builtin.debug:
     msg: "{{ (['the snapshot to restore is ' ~ _hf_fetched.file] + _hf_fetched.notes) | join('. ') }}"

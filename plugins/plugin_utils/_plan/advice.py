@@ -9,6 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ...module_utils._base.symptoms import ADVISED, DENIED, Symptom, subjects
+from ...module_utils._base.text import assignment
 from . import command_line, expiry
 from .inventory.values import RunVariables
 from .plan import Plan
@@ -27,6 +28,7 @@ def with_advice(
         return f"{error}: {command_line.for_this_inventory(words, variables)}"
     sentences = [
         _needed_policies(plan, module) if DENIED in symptoms else "",
+        _same_snapshot(variables),
         _override_launch(subjects(symptoms, "override"), plan, variables),
         expiry.renewal(symptoms, plan, variables),
     ]
@@ -48,6 +50,15 @@ def _needed_policies(plan: Plan, module: str) -> str:
     names = ", ".join(f"holdfast-{name}" for name in policies)
     needed = f"the policy {names}" if len(policies) == 1 else f"the policies {names}"
     return f"The playbook {playbook} needs a valid token with {needed} (see docs/operate/tokens-and-policies.md)"
+
+
+def _same_snapshot(variables: RunVariables) -> str:
+    """Return how to repeat a restore with the snapshot that it has chosen, because `latest` may change meanwhile."""
+    chosen = (variables.value("_hf_fetched") or {}).get("file")
+    is_restored = (variables.value("_hf_restored") or {}).get("changed")
+    if not chosen or is_restored or chosen == variables.text("holdfast_restore_from"):
+        return ""
+    return f"To repeat the run with the same snapshot, set {assignment('restore_from', chosen)}"
 
 
 def _override_launch(checks: t.Sequence[str], plan: Plan, variables: RunVariables) -> str:

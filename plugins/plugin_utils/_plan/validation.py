@@ -13,7 +13,8 @@ from __future__ import annotations
 import os
 
 from ...module_utils._base import ephemeral, secret_files
-from ...module_utils._base.errors import KeyStoreError
+from ...module_utils._base.errors import KeyStoreError, RaftError
+from ...module_utils._cluster.backup import choice
 from .inventory.hosts import conflicts
 from .inventory.overrides import override_error
 from .run_inputs import RunInputs
@@ -162,6 +163,15 @@ def check_in_service(inputs: RunInputs) -> str:
         "same data. Nothing was changed. To return to the old cluster, run migrate with holdfast_back=true; to remove "
         f"this one, run clean. Only if the other cluster is gone for good, delete {inputs.paths.out_of_service}"
     )
+
+
+def time_error(inputs: RunInputs, variable: str) -> str:
+    """Refuse an incomplete time in a variable that chooses a snapshot."""
+    try:
+        choice.time_limit(inputs.variables.text(variable))
+    except RaftError as exc:
+        return f"{variable}: {exc}. Nothing was changed"
+    return ""
 
 
 def snapshot_given(inputs: RunInputs) -> str:

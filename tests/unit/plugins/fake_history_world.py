@@ -246,24 +246,29 @@ class World:
 
     # Each choice returns the file, or "" after a refusal, and the text of the warnings or the refusal.
 
-    def latest_for_running_cluster(self):
+    def latest_for_running_cluster(self, wanted="latest"):
         try:
             if self.is_scheduled:
-                source = self.run(self.live, "restore", "plan", holdfast_restore_from="latest")["source"]
+                source = self.run(self.live, "restore", "plan", holdfast_restore_from=wanted)["source"]
                 result = self._fetch(source)
                 return result["file"], " ".join(result.get("passed_over", ()))
-            options = self.run(self.live, "drill", "plan", {"inspecting": [self.live.host]})["drill"]
+            options = self.run(
+                self.live, "drill", "plan", {"inspecting": [self.live.host]}, holdfast_drill_from=wanted
+            )["drill"]
             _path, selection = inputs.local_snapshot({**options, "cluster_name": "prod"})
             return selection.name.file, " ".join(selection.warnings)
         except RaftError as exc:
             return "", with_commands({"msg": str(exc), **exc.details}, RunVariables({}))["msg"]
 
-    def latest_for_rebuild(self):
+    def dry_run_of_rebuild(self, **variables):
+        return self._plan_rebuild(self.live, check_mode=True, **variables)
+
+    def latest_for_rebuild(self, **variables):
         try:
-            planned = self._plan_rebuild(self.live, check_mode=True)
+            planned = self.dry_run_of_rebuild(**variables)
         except RaftError as exc:
             return "", str(exc)
-        return planned["summary"][0].split()[-1], " ".join(planned["warnings"])
+        return os.path.basename(planned["summary"][-1].rpartition("=")[2]), " ".join(planned["warnings"])
 
     def _plan_rebuild(self, side, **variables):
         def without_servers(name, **options):

@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import datetime
 import json
 import random
 import re
@@ -397,3 +398,58 @@ def test_restoring_the_old_sides_snapshot_by_hand_does_not_look_like_a_discarded
     assert file == (scheduled.live.newest if has_job else "")
     assert has_job or scheduled.live.newest in text
     assert remembered(scheduled) == [history_of(scheduled.live)]
+
+
+def at(file, seconds=0, zone=datetime.timezone.utc):
+    """Return the time of a snapshot, or so many seconds after it, as an operator would type it."""
+    return datetime.datetime.fromtimestamp(SnapshotName.parse(file).time + seconds, zone).isoformat()
+
+
+def saved(world, count):
+    files = []
+    for _number in range(count):
+        world.snapshot()
+        files.append(world.live.newest)
+    return files
+
+
+def test_a_time_means_the_newest_snapshot_up_to_then(world):
+    first, second, _third = saved(world, 3)
+    east = datetime.timezone(datetime.timedelta(hours=5, minutes=30))
+    for wanted, file in ((at(second), second), (at(second, -1), first), (at(second, 60, east), second)):
+        assert world.latest_for_running_cluster(wanted) == (file, "")
+        assert world.latest_for_rebuild(holdfast_restore_from=wanted) == (file, "")
+
+
+def test_a_time_before_a_fork_is_not_in_doubt(world):
+    (before,) = saved(world, 1)
+    world.rehearse()
+    assert world.latest_for_rebuild(holdfast_restore_from=at(before)) == (before, "")
+    assert world.latest_for_rebuild(holdfast_restore_from=at(world.live.newest))[0] == ""
+    world.recover()
+    assert world.latest_for_running_cluster(at(before)) == (before, "")
+
+
+@pytest.mark.parametrize("wanted", ["2027-01-15T11:00", "2027-01-15", "02:40", "2027-01-15T25:00Z", "2027-01-15Z"])
+def test_an_incomplete_time_chooses_nothing(world, wanted):
+    for file, error in (
+        world.latest_for_running_cluster(wanted),
+        world.latest_for_rebuild(holdfast_restore_from=wanted),
+    ):
+        assert (file, "2026-03-01T02:40Z" in error) == ("", True)
+
+
+def test_a_time_before_the_oldest_snapshot_chooses_nothing(world):
+    oldest = min(file for file in world.files() if file.endswith(".snap"))
+    file, error = world.latest_for_running_cluster(at(oldest, -1))
+    assert (file, f"{oldest} of {at(oldest)[:19].replace('T', ' ')} UTC" in error) == ("", True)
+
+
+def test_a_dry_run_lists_the_neighbours_of_its_choice(manual):
+    files = saved(manual, 9)
+    lines = manual.dry_run_of_rebuild(holdfast_restore_from=at(files[4]), holdfast_take_over=True)["summary"]
+    assert [line.split()[3] for line in lines[:7]] == files[1:8]
+    assert [line.split()[3] for line in lines if line.endswith("chosen")] == [files[4]]
+    assert "holdfast_confirm=prod" in lines[-1]
+    assert "holdfast_take_over=True" in lines[-1]
+    assert "holdfast_restore_from" not in lines[-1]

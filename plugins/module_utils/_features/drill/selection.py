@@ -56,19 +56,22 @@ class Selection(t.NamedTuple):
         """
         elsewhere = elsewhere or Elsewhere()
         own_files, files = files, elsewhere.with_files(files)
-        is_latest = wanted in ("", choice.LATEST)
+        is_latest = not wanted or choice.asks_for_newest(wanted)
         stored = names.complete(files, cluster, now)
         try:
-            default = running or choice.LATEST
-            request = default if is_latest else wanted
+            request = (running or choice.LATEST) if is_latest else wanted
             elsewhere.check_any_was_found(files)
-            name = choice.choose(files, cluster, request, now, running, lineage=lineage)
+            name = choice.choose(files, cluster, request, now, running, lineage=lineage, up_to=wanted)
             elsewhere.check_newest(name, files, now, request)
         except Refused as exc:
-            advice = f"Name a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
+            advice = f"Name a time, a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
         is_named = wanted == name.file
-        passed_over = {} if choice.names_history(wanted) else choice.passed_over(files, name, now, running, lineage)
+        files_by_then = choice.until(files, wanted)
+        stored = [snapshot for snapshot in stored if snapshot.file in files_by_then]
+        passed_over = {}
+        if not choice.names_history(wanted):
+            passed_over = choice.passed_over(files_by_then, name, now, running, lineage)
         warnings = [f"{note}. To use the other, add -e {VARIABLE}={file}" for file, note in passed_over.items()]
         records = [*files, *names.ancestor_records(cluster, running, lineage or ())]
         newest_first = [] if is_named else history.past(stored, name, records)[::-1]

@@ -11,6 +11,7 @@ import datetime
 import re
 import typing as t
 
+from ..._base import times
 from ..._base.errors import RaftError
 
 POLICIES = "sys/policies/acl/"
@@ -87,12 +88,8 @@ def parse_time(timestamp: str) -> int:
     """Return holdfast_items_before as a Unix time, or 0 if it is empty. A time without a zone is in UTC."""
     if not timestamp.strip():
         return 0
-    text = re.sub(r" ?(Z|UTC)$", "+00:00", timestamp.strip())
-    text = re.sub(r"(?<=[T ]\d\d)\.(?=\d\d(?!\d))", ":", text)  # Python reads 14.30 as 0.3 seconds after 14:00.
     try:
-        if re.search(r"[T ]\d\d[.,]", text):
-            raise ValueError("a fraction of an hour")
-        moment = datetime.datetime.fromisoformat(_extended_format(text))
+        moment = times.parse(timestamp)
     except ValueError:
         raise RaftError(
             f"holdfast_items_before must be a time such as 2026-03-01T14:30Z or 2026-03-01T15:30+01:00, not {timestamp}"
@@ -100,15 +97,6 @@ def parse_time(timestamp: str) -> int:
     if moment.tzinfo is None:
         moment = moment.replace(tzinfo=datetime.timezone.utc)
     return max(1, int(moment.timestamp()))
-
-
-def _extended_format(text: str) -> str:
-    """Return an ISO 8601 time with all separators and in whole seconds. Python 3.10 reads no other form."""
-    text = re.sub(r"^(\d{4})(\d\d)(\d\d)", r"\1-\2-\3", text)
-    text = re.sub(r"(?<=[T ])(\d\d)(\d\d)(\d\d)(?!\d)", r"\1:\2:\3", text)
-    text = re.sub(r"(?<=[T +-])(\d\d)(\d\d)(?![\d.,])", r"\1:\2", text)
-    text = re.sub(r"(?<=:\d\d:\d\d)[.,]\d+", "", text)
-    return re.sub(r"([T ][\d:]+ ?[+-]\d\d)$", r"\1:00", text)
 
 
 def mount_of(mounts: t.Iterable[str], path: str) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from ....module_utils._cluster.backup import choice
 from ..._plan.run_inputs import RunInputs
-from ..._plan.validation import snapshot_given
+from ..._plan.validation import snapshot_given, time_error
 
 
 def check_drill(inputs: RunInputs) -> str:
@@ -19,7 +19,7 @@ def check_drill(inputs: RunInputs) -> str:
     if host and host not in hosts:
         return f"holdfast_drill_host is {host}, and must be one of the cluster's hosts in this run: {', '.join(hosts)}"
     if "/" in wanted:  # Any other mistake is refused later, with a list of the stored snapshots.
-        return f"holdfast_drill_from must be a cluster ID or the name of a stored snapshot, not {wanted}"
+        return f"holdfast_drill_from must be a time, a cluster ID or the name of a stored snapshot, not {wanted}"
     restores_older = inputs.variables.text("holdfast_restore_from") not in ("", choice.LATEST)
     if restores_older and not wanted and not snapshot_given(inputs):
         return (
@@ -28,4 +28,4 @@ def check_drill(inputs: RunInputs) -> str:
         )
     if wanted and snapshot_given(inputs):
         return "Set only one of holdfast_drill_from and holdfast_snapshot_file"
-    return ""
+    return time_error(inputs, "holdfast_drill_from")

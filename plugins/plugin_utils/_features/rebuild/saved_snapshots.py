@@ -42,7 +42,7 @@ def passed_over(inputs: RunInputs, chosen_path: str) -> dict[str, str]:
     if not chosen or is_named or inputs.schedule:
         return {}
     directory, _cluster = histories.location(inputs)
-    notes = choice.passed_over(_files(directory), chosen, time.time())
+    notes = choice.passed_over(_by_then(inputs, directory), chosen, time.time())
     return {f"{directory}/{file}": note for file, note in notes.items()}
 
 
@@ -53,7 +53,7 @@ def check_none_is_newer(inputs: RunInputs, chosen_path: str) -> None:
     if not chosen or is_named or not inputs.schedule:
         return
     directory, cluster = histories.location(inputs)
-    saved = names.complete(_files(directory), cluster, time.time())
+    saved = names.complete(_by_then(inputs, directory), cluster, time.time())
     newer = [name.file for name in saved if name.cluster_id == chosen.cluster_id and name.time > chosen.time]
     if newer:
         raise RaftError(
@@ -71,7 +71,7 @@ def warnings(inputs: RunInputs, chosen_path: str, except_paths: t.Collection[str
         return []
     directory, cluster = histories.location(inputs)
     newest = {}
-    for name in names.complete(_files(directory), cluster, time.time()):
+    for name in names.complete(_by_then(inputs, directory), cluster, time.time()):
         if name.time > chosen.time:
             newest[name.stem] = name
     lines = choice.old_side_notes(_listed(directory), chosen)
@@ -81,10 +81,25 @@ def warnings(inputs: RunInputs, chosen_path: str, except_paths: t.Collection[str
         origin = "" if name.stem == chosen.stem else ", but from another history or cluster"
         lines.append(f"{directory}/{name.file} is newer than {chosen.file}{origin}. {ADVICE}")
     for path in _never_chosen(inputs, since=chosen.time):
+        if os.path.getmtime(path) > choice.time_limit(wanted):
+            continue
         is_backup = os.path.basename(path).startswith(names.BEFORE_RESTORE)
         reason = "a restore has replaced its data" if is_backup else "its name does not show its cluster or its age"
         lines.append(f"{path} was saved after {chosen.file}, and was not chosen, because {reason}. {ADVICE}")
     return lines
+
+
+def around(inputs: RunInputs, chosen_path: str) -> list[str]:
+    """Return a table of the snapshots around the one that `choose` has chosen."""
+    chosen = SnapshotName.parse(os.path.basename(chosen_path))
+    if not chosen or validation.snapshot_given(inputs) or inputs.schedule:
+        return []
+    return choice.around(_files(os.path.dirname(chosen_path)), chosen, time.time())
+
+
+def _by_then(inputs: RunInputs, directory: str) -> set[str]:
+    """Return the files that count for the operator's request, which may be a time."""
+    return choice.until(_files(directory), inputs.variables.text("holdfast_restore_from"))
 
 
 def _files(directory: str) -> dict[str, int]:

@@ -76,7 +76,9 @@ def check_rebuild(inputs: RunInputs) -> str:
 def check_source(inputs: RunInputs) -> str:
     """Refuse a snapshot that is named wrongly or twice."""
     is_named = inputs.schedule and inputs.variables.text("holdfast_restore_from")
-    return check_snapshot_file(inputs) if is_named or validation.snapshot_given(inputs) else ""
+    if is_named or validation.snapshot_given(inputs):
+        return check_snapshot_file(inputs)
+    return validation.time_error(inputs, "holdfast_restore_from")
 
 
 def choose_snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> RebuildPlan:
@@ -156,6 +158,10 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
     # That run may have ended before it had restarted all servers.
     reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, inputs.api()["url"]))
     ca_notes = _ca_notes(inputs)
+    lines = [summary, *(f"note: {note}" for note in ca_notes), *notes]
+    if inputs.check_mode:
+        real_run = alternatives.real_run(inputs, inputs.result.get("file") or path, confirm=inputs.name)
+        lines = [*saved_snapshots.around(inputs, path), *lines, "next:", real_run.command]
     closing_warnings = [*alternatives.describe(inputs, passed_over, "restore"), *ca_notes]
     return {
         **kept(plan),
@@ -170,7 +176,7 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
             "choice_warnings": [] if inputs.check_mode else closing_warnings,
             "variables": _variables_by_phase(files, path, snapshot),
         },
-        "summary": [summary, *(f"note: {note}" for note in ca_notes), *notes],
+        "summary": lines,
         "warnings": warnings,
     }
 

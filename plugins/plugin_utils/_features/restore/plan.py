@@ -19,7 +19,7 @@ class SnapshotSource(t.TypedDict):
     `snapshot` is empty if the file is on the controller.
     """
 
-    snapshot: str  # the value of holdfast_restore_from: a file's name or `latest`
+    snapshot: str  # the value of holdfast_restore_from: a file's name, an ID, a time or `latest`
     cluster_id: str  # the ID of the running cluster, or empty if there is none
     lineage: str  # its history of snapshots, with that history's ancestors
     rebuilt: bool  # The running cluster rejects the given keys, so `latest` means its predecessor's snapshot.

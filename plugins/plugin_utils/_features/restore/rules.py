@@ -14,7 +14,7 @@ from ....module_utils._cluster.backup.names import SnapshotName
 from ..._plan import jobs
 from ..._plan.inventory.values import absolute
 from ..._plan.run_inputs import RunInputs
-from ..._plan.validation import snapshot_given
+from ..._plan.validation import snapshot_given, time_error
 
 
 def check_snapshot_file(inputs: RunInputs) -> str:
@@ -63,13 +63,13 @@ def check_stored_snapshot(inputs: RunInputs) -> str:
         )
     if "/" in wanted:  # Any other mistake is refused later, with a list of the stored snapshots.
         return (
-            "holdfast_restore_from must be latest, the ID of a cluster or a history, or a stored name such as "
+            "holdfast_restore_from must be latest, a time, the ID of a cluster or a history, or a stored name such as "
             f"{inputs.name}-1a2b3c4d-20260101T020000Z.snap, and not {wanted}. Nothing was restored. For a file on the "
             "controller, use holdfast_snapshot_file"
         )
     if keys and not os.path.exists(keys):
         return f"There is no file {keys} on this controller; nothing was restored"
-    return ""
+    return time_error(inputs, "holdfast_restore_from")
 
 
 def check_restore_confirmation(inputs: RunInputs) -> str:

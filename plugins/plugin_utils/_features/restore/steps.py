@@ -142,7 +142,7 @@ def _source(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, token: 
             if member.url == node["url"] and host in inputs.play_hosts:
                 hosts.append(host)
     rebuilt = False
-    if snapshot == choice.LATEST and snapshot_keys:
+    if choice.asks_for_newest(snapshot) and snapshot_keys:
         rebuilt = _rejects_keys(inputs, run_module, snapshot_keys, token)
     leader_first = nodes[::-1]
     lineage = "" if inputs.old_group else histories.current(inputs, run_module, leader_first).option

@@ -358,7 +358,7 @@ SETTINGS = {
     "holdfast_restore_from": Setting(
         "str",
         "The snapshot to restore from the target of holdfast_snapshot_schedule: its name, the ID of a cluster or a "
-        "history for its newest snapshot, or `latest`.",
+        "history for its newest snapshot, `latest`, or a time such as `2026-03-01T02:40Z` for the newest up to then.",
     ),
     "holdfast_restore_shares_file": Setting("path", "The key file that was valid when the snapshot was saved."),
     "holdfast_take_over": Setting(
@@ -386,7 +386,7 @@ SETTINGS = {
     "holdfast_drill_host": Setting("str", "The host of the cluster that runs the drill.", default="a standby"),
     "holdfast_drill_from": Setting(
         "str",
-        "The stored snapshot to try: its name, or the ID of a cluster or a history for its newest.",
+        "The stored snapshot to try: its name, or a time or the ID of a cluster or a history for its newest.",
         default="the running cluster's newest",
     ),
     # Recovery of single items

@@ -139,10 +139,12 @@ def test_a_second_fork_follows_the_first_also_after_that_is_removed(world, old):
     world.store(child)
     grandchild = world.recover(child)
     of_child = world.store(child)
-    world.store(old)
+    of_old = world.store(old)
     newest = world.store(grandchild)
-    assert (world.choose(), world.choose(child.history)) == (newest, of_child)
-    world.files -= {file for file in world.files if file.startswith(f"prod-0123abcd-{child.history}")}
+    assert (world.choose(running=grandchild), world.choose(child.history)) == (newest, of_child)
+    with pytest.raises(Refused):  # The ancestors went on, as they would after a rehearsal.
+        world.choose()
+    world.files -= {file for file in world.files if file.startswith((of_old, f"prod-0123abcd-{child.history}"))}
     assert world.choose() == newest
 
 

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 @pytest.fixture
 def restore(tmp_path, monkeypatch):
     """Provide a function that runs a restore up to a point, and returns its backup and its messages."""
-    monkeypatch.setattr(attempts.closing, "check_result", lambda *_arguments: {})
+    monkeypatch.setattr(attempts.closing, "check_result", lambda *_arguments, **_options: {})
 
     def run(until="upload", file="/a.snap", stored="", saves=True, **variables):
         source = {"snapshot": stored, "cluster_id": "1a2b3c4d", "lineage": ""}
