@@ -414,6 +414,16 @@ def test_the_last_servers_find_the_leader_that_the_others_have_elected(lab: Lab,
     assert sealed_servers(lab) in (["n2"], ["n3"])
 
 
+def test_the_last_servers_are_not_unsealed_alone(lab: Lab, cluster: FakeCluster) -> None:
+    lab.nodes["n1"].sealed = True
+    for name in ("n2", "n3"):
+        keep_old_data(lab, name, cluster.index - 1)
+    last = [lab.nodes[name].url for name in ("n2", "n3")]
+    with pytest.raises(ModuleFailed):
+        run({**params(lab, shares=cluster.shares, last=last, wait_timeout=1), "url": last})
+    assert sealed_servers(lab) == ["n1", "n2", "n3"]
+
+
 def test_a_leader_that_stops_responding_lifts_no_refusal(
     lab: Lab, cluster: FakeCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
