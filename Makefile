@@ -342,7 +342,7 @@ sim: venv ## Run the Raft simulator with 500 seeds of crashes, partitions, disk 
 
 .PHONY: generate
 generate: venv ## Regenerate the reference pages, the roles' argument specifications, awx/ and the copied rules
-	@for tool in role_docs server_docs cli_docs awx_jobs behaviour; do $(BIN)/python -m tools.generate.$$tool || exit 1; done
+	@for tool in role_docs server_docs cli_docs awx_jobs behaviour shipped_rules; do $(BIN)/python -m tools.generate.$$tool || exit 1; done
 
 .PHONY: tables
 tables: venv ## Regenerate the tables in docs/compatibility.md; BAO_BIN=<OpenBao binary> also queries OpenBao

@@ -187,8 +187,10 @@ deleted:
   elements: str
   sample: [auth/userpass/users/bob]
 drift:
-  description: The mounts that have no entry, and the undeclared fields of declared objects that are not at their
-    defaults.
+  description:
+    - The mounts, policies, roles, users, groups, settings, and entities with policies that have no entry.
+    - The undeclared fields of declared objects that are not at their defaults.
+    - The built-in and shipped policies that differ from their originals, and the places that the token cannot check.
   returned: with O(show_drift)
   type: list
   elements: dict
@@ -198,17 +200,29 @@ drift:
       description: The path that an entry for the mount or object has.
       type: str
       sample: auth/approle/role/web
+    kind:
+      description: Why the path is listed.
+      type: str
+      choices: [no_entry, undeclared_fields, altered, unreadable]
+      sample: undeclared_fields
+      version_added: 0.11.0
+    note:
+      description: The cause or the remedy, for the kinds V(altered) and V(unreadable).
+      type: str
+      sample: the playbook policies writes it again
+      version_added: 0.11.0
     has_entry:
       description: Whether the path is declared.
       type: bool
       sample: true
     fields:
-      description: The stored values, with C((hidden)) for a secret.
+      description: The stored values, with C((hidden)) for a secret. An object that is only listed has none. For the
+        kind V(altered), the names of the C(rules) or C(fields) that differ.
       type: dict
       sample: {token_period: 3600}
 policies:
   description: The texts of the policies C(holdfast-config-read) for check mode and C(holdfast-config-write) for real
-    runs, by their names. With C(default), each grants what these entries need.
+    runs, by their names. With C(default), each grants what these entries and O(show_drift) need.
   returned: with O(show_policies)
   type: dict
   sample: {holdfast-config-read: 'path "sys/auth" { capabilities = ["read"] }'}
@@ -227,6 +241,7 @@ msg:
   sample: "configuration: 4 objects, 2 written, 1 deleted"
 """
 
+import functools
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -236,8 +251,9 @@ from ..module_utils._base.quiet_module import QuietModule
 from ..module_utils._cluster import module_base, token
 from ..module_utils._features.configure import entries, permissions, pruning
 from ..module_utils._features.configure.change import Change
+from ..module_utils._features.configure.ignored import Ignored
 from ..module_utils._features.configure.namespaces import Namespace
-from ..module_utils._features.drift.ignored import Ignored
+from ..module_utils._features.drift import search, watched
 
 
 def outcome(changes: t.Sequence[Change]) -> dict[str, t.Any]:
@@ -288,6 +304,11 @@ def about_secrets(result: t.Mapping[str, t.Any], check_mode: bool) -> list[str]:
     return lines
 
 
+def printed_policies(job: Namespace, ignored: Ignored) -> dict[str, str]:
+    """Return the texts of the policies that the entries and the drift report need, by their names."""
+    return permissions.policies(job.needs(functools.partial(watched.needs, ignored)))
+
+
 def run(module: AnsibleModule) -> dict[str, t.Any]:
     params = module.params
     try:
@@ -302,7 +323,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         token.renew(leader)
         job = Namespace(leader, module_base.waiter_of(module), configuration)
         changes = job.plan()
-        policies = permissions.policies(job.needs()) if params["show_policies"] else {}
+        policies = printed_policies(job, ignored) if params["show_policies"] else {}
         if not module.check_mode:
             job.check_confirmed()
             job.check_permissions()
@@ -313,7 +334,9 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         if not module.check_mode:
             job.write()
             job.delete()
-        drift = [item for item in job.drift() if not ignored.has(item.path)] if params["show_drift"] else []
+        drift = []
+        if params["show_drift"]:
+            drift = search.find(job, ignored, functools.partial(printed_policies, job, ignored))
     except RaftError as exc:
         exc.details.update(outcome(job.done))
         raise
@@ -328,7 +351,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         summary += obstacles(job)
     summary += about_secrets(result, module.check_mode)
     if params["show_drift"]:
-        result["drift"] = [item._asdict() for item in drift]
+        result["drift"] = [item.as_dict() for item in drift]
         summary += [f"drift: {item.describe()}" for item in drift] or ["drift: none"]
     if policies:
         result["policies"] = policies

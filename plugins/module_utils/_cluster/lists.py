@@ -115,7 +115,7 @@ class Lists:
             limits = TokenLimits(denied=[LOOKUP])
         else:
             limits = limits_of(token, lambda path: self._root.get(kv.quoted(path)).data)
-        if limits.denied and read_node(self._client).product == VAULT.name:  # Its policies have no such settings.
+        if limits.denied and read_node(self._root).product == VAULT.name:  # Its policies have no such settings.
             return TokenLimits()
         return limits
 

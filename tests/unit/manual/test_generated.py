@@ -11,7 +11,7 @@ import pytest
 from framework import ROOT
 
 
-@pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs", "behaviour"])
+@pytest.mark.parametrize("tool", ["role_docs", "server_docs", "cli_docs", "awx_jobs", "behaviour", "shipped_rules"])
 def test_generated_files_are_up_to_date(tool: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sys, "argv", [tool, "--check"])
     monkeypatch.setattr(sys, "path", list(sys.path))

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 
 from ..._base.errors import Unreachable
 from ..._http.bulk.connection import Connection
@@ -20,7 +21,8 @@ class Reader(Source):
     """A context manager that reads from the leader."""
 
     def __init__(self, leader: Client) -> None:
-        node = read_node(leader)
+        # Only the root namespace serves the server's state.
+        node = read_node(Client(leader.url, dataclasses.replace(leader.settings, namespace=None)))
         super().__init__(leader.url, node.product, node.version, node.clock_offset or 0)
         self.leader = leader
         self.lists = Lists(leader)

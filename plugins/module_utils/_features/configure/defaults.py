@@ -15,11 +15,17 @@ from .entries import Fields
 
 # The types of the mounts that a server creates by itself.
 ALWAYS_MOUNTED = ("system", "identity", "cubbyhole", "token", "agent_registry")
-IN_NAMESPACES = ("ns_system", "ns_identity", "ns_cubbyhole", "ns_token")
+IN_NAMESPACES = {f"ns_{name}": name for name in ALWAYS_MOUNTED}
 UNSET_IF_ZERO = ("ocsp_cache_size",)  # Vault returns 0 until it is written, but refuses to be given 0.
 # Fields that are returned as mappings, but must be written as JSON text.
 JSON_TEXT = ("vhosts", "vhost_topics")
 STANDARD_HEADER = re.compile(r"Content-Type|X-Requested-With|Authorization|X-Vault-.*")  # Of CORS.
+# The headers that servers give their own mounts, by their types.
+OWN_HEADERS = {
+    "system": {"passthrough_request_headers": ["Accept"]},
+    "identity": {"passthrough_request_headers": ["Authorization"], "allowed_response_headers": ["Location"]},
+    "agent_registry": {"passthrough_request_headers": ["Authorization"]},
+}
 
 
 def of_object(actual: Fields, writable: Fields, path: str, is_named: bool) -> dict[str, t.Any]:
@@ -70,8 +76,10 @@ def of_mount(mount: Fields, is_case_sensitive_by_default: bool) -> dict[str, t.A
                 lockout_settings[written_name] = value if isinstance(value, bool) else str(value)
         config["user_lockout_config"] = lockout_settings
     fields: dict[str, t.Any]
-    if mount["type"] in (*ALWAYS_MOUNTED, *IN_NAMESPACES):
-        fields = {"config": {name: value for name, value in config.items() if not name.endswith("_headers")}}
+    kind = IN_NAMESPACES.get(mount["type"], mount["type"])
+    if kind in ALWAYS_MOUNTED:
+        own_headers = OWN_HEADERS.get(kind, {})
+        fields = {"config": {name: value for name, value in config.items() if value != own_headers.get(name)}}
     else:
         fields = {**{name: mount.get(name) for name in mounts.FIELDS}, "config": config}
     return {name: value for name, value in fields.items() if value}

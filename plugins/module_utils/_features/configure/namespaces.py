@@ -17,7 +17,6 @@ from ..._http.client import Client
 from . import entries, mounts, permissions, pruning, write_only
 from .change import Change
 from .client import ConfigClient
-from .drift import Drift
 from .entries import Configuration, Entry
 from .run import Run
 
@@ -56,12 +55,16 @@ class Namespace:
             changes += [_below(name, change) for change in child.done]
         return changes
 
+    def runs(self) -> dict[str, Run]:
+        """Return the run of each namespace that exists, by the prefix of its paths."""
+        runs = {"": self._run} if self._run else {}
+        for name, child in self._children.items():
+            runs.update({f"{name}/{prefix}": run for prefix, run in child.runs().items()})
+        return runs
+
     def paths(self, of_run: t.Callable[[Run], t.Iterable[str]]) -> list[str]:
         """Return the paths that a function gives for the run of each namespace."""
-        paths = list(of_run(self._run)) if self._run else []
-        for name, child in self._children.items():
-            paths += [f"{name}/{path}" for path in child.paths(of_run)]
-        return paths
+        return [prefix + path for prefix, run in self.runs().items() for path in of_run(run)]
 
     def plan(self) -> list[Change]:
         """Return the changes that are due. Raise RaftError if one of them cannot be made."""
@@ -113,27 +116,21 @@ class Namespace:
             with _naming(name):
                 child.check_permissions(is_real_run)
 
-    def needs(self) -> list[permissions.Need]:
-        """Return all permissions that the configuration can need."""
+    def needs(self, of_mounts: permissions.OfMounts, prefix: str = "") -> list[permissions.Need]:
+        """Return all permissions that the configuration can need, and those that `of_mounts` gives."""
         if self._run:
-            own_needs = permissions.of(self._run.wanted, self._run.future_table)
+            own, table = self._run.wanted, self._run.future_table
             children = self._children
         else:  # The namespace does not exist yet.
             own, parts = _split(self._wanted, _declared_namespaces(self._wanted))
-            own_needs = permissions.of(own, mounts.after({}, own.entries))
+            table = mounts.after({}, own.entries)
             children = {name: Namespace(self._leader, self._waiter, part) for name, part in parts.items()}
+        own_needs = [*permissions.of(own, table), *of_mounts(prefix, table)]
         for name, child in children.items():
             own_needs.append(permissions.Need(NAMESPACES + name, ["read"]))
-            own_needs += [need._replace(path=f"{name}/{need.path}") for need in child.needs()]
+            for need in child.needs(of_mounts, f"{prefix}{name}/"):
+                own_needs.append(need._replace(path=f"{name}/{need.path}"))
         return own_needs
-
-    def drift(self) -> list[Drift]:
-        """Return what the namespaces with entries have beyond those."""
-        items = self._run.drift() if self._run else []
-        for name, child in self._children.items():
-            with _naming(name):
-                items += [item._replace(path=f"{name}/{item.path}") for item in child.drift()]
-        return items
 
     def write(self) -> None:
         """Write and verify all entries that are due."""

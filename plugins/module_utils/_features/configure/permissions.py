@@ -31,6 +31,9 @@ class Need(t.NamedTuple):
     is_for_changes: bool = False
 
 
+OfMounts = t.Callable[[str, mounts.Table], t.Iterable[Need]]  # It takes the prefix of a namespace, and its mounts.
+
+
 @dataclasses.dataclass
 class _Needs:
     """A list of needs."""
@@ -57,6 +60,9 @@ def of(wanted: Configuration, table: mounts.Table) -> list[Need]:
     needs = _Needs()
     for path in ("sys/mounts", "sys/auth", record.PATH):
         needs.to_compare(path, "read")
+    # Pruning and the drift report make sure that no policy of the token shortens its lists.
+    for name in ("default", READING_POLICY, WRITING_POLICY):
+        needs.to_compare(f"{POLICIES}/{name}", "read")
     needs.to_change(record.PATH, *WRITES)
     needs.to_change(record.PRIVATE_PATH, "read", *WRITES)
     needs.to_change(record.MOUNT_PATH, "update")
@@ -130,11 +136,7 @@ def policies(needs: t.Sequence[Need]) -> dict[str, str]:
     """Return the texts of the policy for dry runs and of the one for real runs, by their names."""
     texts = {}
     for name in (READING_POLICY, WRITING_POLICY):
-        granted = [need for need in needs if name == WRITING_POLICY or not need.is_for_changes]
-        if any("list" in need.capabilities and need.path.endswith("*") for need in needs):
-            # Pruning makes sure that no policy of the token shortens its lists.
-            granted += [Need(f"{POLICIES}/{own_name}", ["read"]) for own_name in ("default", name)]
-        texts[name] = _text(granted)
+        texts[name] = _text([need for need in needs if name == WRITING_POLICY or not need.is_for_changes])
     return texts
 
 

@@ -17,7 +17,7 @@ from ..._base.waiter import Waiter
 from ..._cluster import capabilities
 from ..._cluster.workers import for_each
 from ..._http.client import Client
-from . import accessors, ca, drift, identity, misplaced, mounts, objects, permissions, pruning, spelling, writing
+from . import accessors, ca, identity, misplaced, mounts, objects, permissions, pruning, spelling, writing
 from .change import Change
 from .client import BulkClient, ConfigClient
 from .entries import POLICIES, Configuration, Entry, suggestion
@@ -134,16 +134,12 @@ class Run:
         capabilities.check(self.client, {path: permissions.with_sudo(path, names) for path, names in needs.items()})
         self._values.check_permissions()
 
-    def drift(self) -> list[drift.Drift]:
-        """Return the mounts that have no entry, and the undeclared fields that are not at their defaults."""
-        table = mounts.read_table(self.client)
-        if not mounts.sees_all(self.client):
-            raise RaftError("this token cannot see all mounts, to find drift; give it read on sys/mounts and sys/auth")
-        self._table = table
+    def current_state(self) -> tuple[mounts.Table, list[Change]]:
+        """Return the mounts as they are now, and the comparisons of the other entries."""
+        self._table = mounts.read_table(self.client)
         if self.done:
-            self._compare_objects(mounts.after(table, self.entries))
-        of_mounts = drift.of_mounts(self.client, self._mounts, table)
-        return of_mounts + drift.of_objects(self.client, self._comparisons, table)
+            self._compare_objects(mounts.after(self._table, self.entries))
+        return self._table, self._comparisons
 
     def write(self, changes: t.Sequence[Change]) -> None:
         """Make the planned changes, except for the deletions, and verify them."""

@@ -12,23 +12,23 @@ import typing as t
 import graphlib
 
 from ..._base.errors import RaftError
-from ..._cluster.contents.reader import Reader
 from ..configure import identity
 from ..configure.entries import Entry, Fields, api_path
 from ..configure.mounts import Table
+from .contents import Contents
 from .references import Targets
 
 GENERATED_NAME = re.compile(r"entity_[0-9a-f-]{8,}(\.\w+)?")
 SETTINGS = ("policies", "metadata", "disabled")
 
 
-def read(reader: Reader, table: Table, left_out: dict[str, str], targets: Targets) -> list[Entry]:
+def read(contents: Contents, table: Table, left_out: dict[str, str], targets: Targets) -> list[Entry]:
     """Return the entries of the entities and groups, with members before their groups.
 
     Add all omissions to `left_out`, and the IDs to `targets`.
     """
-    entities = _all(reader, "entity")
-    groups = _all(reader, "group")
+    entities = contents.principals("entity")
+    groups = contents.principals("group")
     for kind, by_id in (("entity", entities), ("group", groups)):
         for principal in by_id.values():
             targets.add(f"identity/{kind}/name/{principal['name']}", principal)
@@ -88,13 +88,6 @@ def is_path(path: str) -> bool:
         return api_path(path) == path
     except RaftError:
         return False
-
-
-def _all(reader: Reader, kind: str) -> dict[str, Fields]:
-    paths = [f"identity/{kind}/id/{key}" for key in reader.keys(f"identity/{kind}/id/")]
-    principals = [principal for principal in reader.each(reader.find, paths) if principal]
-    principals.sort(key=lambda principal: str(principal["name"]))
-    return {principal["id"]: principal for principal in principals}
 
 
 def _entry(kind: str, principal: Fields, extra_fields: Fields, table: Table, left_out: dict[str, str]) -> Entry:

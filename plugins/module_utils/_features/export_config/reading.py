@@ -11,27 +11,17 @@ import dataclasses
 import functools
 import typing as t
 
-from ..._base import ansible_yaml, kv, server_texts
+from ..._base import ansible_yaml, kv
 from ..._base.mount_types import type_of
 from ..._cluster.backup import record as snapshots
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import Unreadable, mounts_of, policy_names
-from ..configure import (
-    accessors,
-    defaults,
-    mounts,
-    objects,
-    passwords,
-    path_help,
-    pruning,
-    record,
-    secret_fields,
-)
+from ..configure import accessors, defaults, mounts, passwords, pruning, record, secret_fields
 from ..configure.entries import POLICIES, Entry, Fields, texts_in
-from ..migrate import schema
-from ..migrate import tables as migration
+from ..migrate.tables import Listing
 from ..snapshot import token_role
 from . import principals, references, tables
+from .contents import Contents, known_listings
 
 GROUP_ID = "identity.groups.ids."
 UI_HEADERS = "sys/config/ui/headers/"
@@ -62,8 +52,7 @@ class Reading:
         self._export = Export()
         self._table = mounts_of(reader)
         self._targets = references.Targets()
-        self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
-        self._writable: dict[str, Fields] = {}  # The default of each field that can be written, by route.
+        self._contents = Contents(reader)
 
     def take(self) -> Export:
         """Return the configuration, in an order in which an empty cluster accepts it."""
@@ -81,8 +70,8 @@ class Reading:
                 export.entries.append(entry)
         self._policies()
         for prefix, mount in table.items():
-            self._contents(prefix, mount)
-        export.entries += principals.read(self._reader, self._table, export.left_out, self._targets)
+            self._objects(prefix, mount)
+        export.entries += principals.read(self._contents, self._table, export.left_out, self._targets)
         self._beside_mounts()
         self._system_settings()
         self._resolve_references()
@@ -110,15 +99,12 @@ class Reading:
 
     def _system_settings(self) -> None:
         """Export the settings that not every cluster has, and that not every token may read."""
-        for path, writable in tables.SYSTEM_SETTINGS.items():
+        for path in tables.SYSTEM_SETTINGS:
             try:
-                actual = self._reader.get(path)
+                if data := self._contents.system_setting(path):
+                    self._export.entries.append(Entry(path, data))
             except Unreadable as exc:
-                if exc.status not in (400, 404, 405):
-                    self._export.left_out[path] = f"it {exc.reason}"
-                continue
-            if data := defaults.of_object(actual, writable, path, is_named=True):
-                self._export.entries.append(Entry(path, data))
+                self._export.left_out[path] = f"it {exc.reason}"
         with contextlib.suppress(Unreadable):
             for name in self._reader.keys(UI_HEADERS):
                 self._export.left_out[UI_HEADERS + name] = "the headers of the web UI are not exported"
@@ -145,62 +131,22 @@ class Reading:
                 flags = {field: True for field in POLICY_SETTINGS if policy.get(field)}
                 self._export.entries.append(Entry(path, {"policy": text, **flags}))
 
-    def _contents(self, prefix: str, mount: Fields) -> None:
+    def _objects(self, prefix: str, mount: Fields) -> None:
         kind = mount["type"]
-        family = type_of(prefix, mount)
-        listings_by_type = migration.AUTH_METHODS if prefix.startswith("auth/") else migration.ENGINES
-        known = listings_by_type.get(kind)
         if kind in kv.ENGINES:
             self._export.left_out[prefix] = "its secrets and their metadata are not exported"
-            known = [migration.Listing(migration.CONFIGURATION, "", "config")] if kv.version(mount) == 2 else []
-        elif known is None:
-            if kind not in defaults.ALWAYS_MOUNTED:
-                self._export.left_out[prefix] = f"the contents of a mount of the type {kind} are not exported"
-            return
-        if known or kind not in kv.ENGINES:
-            self._objects(prefix, family, known)
+        elif known_listings(prefix, mount) is None and kind not in defaults.ALWAYS_MOUNTED:
+            self._export.left_out[prefix] = f"the contents of a mount of the type {kind} are not exported"
+        for listing in self._contents.listings(prefix, mount):
+            paths = self._contents.paths(prefix, listing)
+            read = functools.partial(self._contents.read, listing)
+            for path, actual in zip(paths, self._reader.each(read, paths)):
+                self._add(type_of(prefix, mount), listing, path, actual)
         if kind in tables.UNREADABLE:
             self._export.left_out[prefix + tables.UNREADABLE[kind]] = "it cannot be read"
 
-    def _objects(self, prefix: str, family: str, known: t.Sequence[migration.Listing]) -> None:
-        if family not in self._schemas:
-            self._schemas[family] = schema.Schema.of(self._reader, prefix)
-        declared = [] if family in ("system", "identity", *kv.ENGINES) else self._schemas[family].listings()
-        listings = {listing.entry: listing for listing in (*declared, *known, *tables.EXTRA_LISTINGS.get(family, ()))}
-        skipped_kinds = [*migration.LACKS_KINDS[self._reader.product], "entity"]
-        if family == "identity":
-            skipped_kinds.append("group")
-        for entry in sorted(listings, key=functools.partial(self._write_order, family)):
-            listing = listings[entry]
-            if not entry or listing.kind in skipped_kinds or prefix + entry == objects.HEADERS.rstrip("/"):
-                continue
-            if prefix + entry in tables.SYSTEM_SETTINGS:
-                continue
-            names = self._reader.walk(prefix + listing.folder, self._reader.keys) if listing.folder else [""]
-            all_paths = [prefix + entry.format(name) for name in sorted(names)]
-            paths = [path for path in all_paths if path not in tables.BUILT_IN]
-            read = functools.partial(self._read, single=not listing.folder)
-            for path, actual in zip(paths, self._reader.each(read, paths)):
-                self._add(family, entry, path, actual)
-
-    def _write_order(self, family: str, route: str) -> tuple[bool, bool, str]:
-        """Return a sort key that puts settings first unless they can list roles, and keys before their roles."""
-        is_setting = route.startswith("config")
-        fields = self._schemas[family].fields.get(route, ())
-        lists_roles = is_setting and not route.endswith("{}") and any(name.endswith("roles") for name in fields)
-        return lists_roles, not is_setting, route
-
-    def _read(self, path: str, single: bool) -> Fields:
-        try:
-            actual = self._reader.get(path)
-        except Unreadable as exc:
-            if exc.status == 404 or (single and exc.says(*server_texts.NOT_CONFIGURED)):
-                return {}
-            raise
-        return {**(actual.get("connection_details") or {}), **actual}
-
-    def _add(self, family: str, relative_route: str, path: str, actual: Fields) -> None:
-        route = f"{family}/{relative_route}"
+    def _add(self, family: str, listing: Listing, path: str, actual: Fields) -> None:
+        route = f"{family}/{listing.entry}"
         export = self._export
         if route == tables.LOGIN_CRL:
             actual = actual.get("cdp") or {}
@@ -215,23 +161,14 @@ class Reading:
             export.left_out[path] = tables.LEFT_OUT[route]
             self._targets.add(path, actual)
             return
-        if route not in self._writable:
-            declared = self._schemas[family].fields.get(relative_route)
-            self._writable[route] = declared or self._fields_in_help(route, path)
-        details = actual.get("connection_details") or {}
-        writable = {**self._writable[route], **dict.fromkeys(details)}
-        is_named = route.endswith("{}")
-        fields = defaults.of_object(actual, writable, path, is_named)
-        implied = migration.IMPLIED.get(route, {})
-        data = {name: value for name, value in fields.items() if implied.get(name) != value}
-
+        data = self._contents.written_fields(family, listing, path, actual)
         hidden = [name for name, value in data.items() if _may_be_secret(name, value, route)]
         secret, indicator = secret_fields.UNREADABLE.get(route, ("", ""))
         if secret and secret not in hidden and (not indicator or actual.get(indicator)):
             hidden.append(secret)
         visible = {name: data[name] for name in data if name not in hidden}
         entry = Entry(path, accessors.by_path(visible, self._table), dict.fromkeys(hidden))
-        if not (is_named or data):
+        if not (listing.folder or data):
             return
         if hidden:
             export.incomplete.append(entry)
@@ -243,16 +180,10 @@ class Reading:
         if route in tables.MAY_HAVE:
             export.left_out[f"{path} ({tables.MAY_HAVE[route]})"] = "secrets are not exported"
 
-    def _fields_in_help(self, route: str, path: str) -> Fields:
-        """Return the default of each field that the help of a path lists."""
-        names = path_help.read(self._reader.leader, path).types
-        return {name: path_help.known_default(route, name) for name in names}
-
     def _beside_mounts(self) -> None:
         export = self._export
-        headers = self._reader.find(objects.HEADERS.rstrip("/")).get("headers") or {}
-        for name, header in sorted(headers.items()):
-            export.entries.append(Entry(objects.HEADERS + name, header))
+        for path, header in self._contents.audited_headers().items():
+            export.entries.append(Entry(path, header))
         for name in self._reader.get("sys/audit"):
             export.left_out[f"sys/audit/{name}"] = "declare it in holdfast_audit"
         if self._reader.product == "openbao" or "+ent" in self._reader.version:

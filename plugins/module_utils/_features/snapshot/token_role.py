@@ -38,6 +38,11 @@ FIELDS: dict[str, t.Any] = {
 NO_MOUNT = f"the cluster has no mount {record.MOUNT}/ yet, which only an administrator can enable"
 
 
+def differences(stored: t.Mapping[str, t.Any]) -> list[str]:
+    """Return the fields in which a stored role is not as `write` leaves it."""
+    return [name for name, value in FIELDS.items() if (stored.get(name) or None) != (value or None)]
+
+
 def write(leader: Client, check_mode: bool) -> bool:
     """Write the role unless it is up to date, and return whether that is a change. Raise ApiError if it is refused."""
     try:
@@ -46,7 +51,7 @@ def write(leader: Client, check_mode: bool) -> bool:
         if check_mode and exc.errors:  # Only a server without token roles adds a message.
             raise
         stored = {}
-    if all((stored.get(name) or None) == (value or None) for name, value in FIELDS.items()):
+    if not differences(stored):
         return False
     if check_mode:
         capabilities.check(leader, {PATH: ("update",)})

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._features.configure import entries, misplaced, pruning
+from ....module_utils._features.configure.ignored import Ignored
 from ..._plan.run_inputs import RunInputs
 
 
 def check_config(inputs: RunInputs) -> str:
-    """Refuse an invalid holdfast_config or holdfast_config_prune."""
+    """Refuse an invalid holdfast_config, or an invalid list of paths for it."""
     if not inputs.applies_config:
         return ""
     variable = "holdfast_config"
@@ -20,6 +21,8 @@ def check_config(inputs: RunInputs) -> str:
         for entry in entries.parse(inputs.variables.value(variable) or []):
             if entry.is_mount:
                 misplaced.check_mount(entry)
+        variable = "holdfast_config_drift_ignore"
+        Ignored.parse(inputs.variables.names(variable))
         variable = "holdfast_config_prune"
         paths = pruning.parse(inputs.variables.names(variable))
     except RaftError as exc:

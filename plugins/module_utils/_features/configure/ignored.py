@@ -10,7 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.errors import RaftError
-from ..configure.entries import api_path
+from .entries import api_path
 
 
 @dataclasses.dataclass(frozen=True)

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The search for what a cluster has beyond its configuration: other mounts, and undeclared fields."""
+"""The mounts that have no entry, and the undeclared fields of those mounts and objects that have one."""
 
 from __future__ import annotations
 
@@ -11,12 +11,27 @@ import typing as t
 from ..._base import kv
 from ..._cluster.backup import record as snapshot_record
 from ..._http.client import Client
-from . import defaults, identity, mounts, objects, path_help, record, secret_fields, undeclared
-from .change import HIDDEN, Change, excerpt
-from .entries import Entry, Fields
+from ..configure import defaults, identity, mounts, objects, path_help, record, secret_fields, undeclared
+from ..configure.change import Change
+from ..configure.entries import Entry, Fields
+from .item import NO_ENTRY, UNDECLARED_FIELDS, Drift, shown
 
+# The values of settings that nobody has written, where the server declares another default or none.
+PRESET: t.Mapping[str, t.Mapping[str, t.Sequence[object]]] = {
+    "pki/config/acme": {"eab_policy": ["not-required"]},
+    "system/quotas/config": {
+        "rate_limit_exempt_paths": [
+            [
+                *("sys/generate-recovery-token/attempt", "sys/generate-recovery-token/update"),
+                *("sys/generate-root/attempt", "sys/generate-root/update"),
+                *("sys/health", "sys/seal-status", "sys/unseal"),
+            ]
+        ]
+    },
+}
 # The values that a server may choose for a field that was never written, where it declares another default or none.
 CHOSEN: t.Mapping[str, t.Mapping[str, t.Sequence[object]]] = {
+    **PRESET,
     "auth/cert/config": {"role_cache_size": [0, 200]},
     "auth/jwt/role/{}": {
         **dict.fromkeys(("clock_skew_leeway", "expiration_leeway", "not_before_leeway"), (0,)),
@@ -33,27 +48,12 @@ CHOSEN: t.Mapping[str, t.Mapping[str, t.Sequence[object]]] = {
     "system/quotas/rate-limit/{}": {"inheritable": [True], "type": ["rate-limit"]},
     "transit/keys/{}": {"type": ["aes256-gcm96"], "min_decryption_version": [1]},
 }
-GENERATED = ("id", "client_id", "display_name")  # Fields that a server fills with a new ID or the object's name.
-
-
-class Drift(t.NamedTuple):
-    """A mount without an entry, or the undeclared fields of a mount or object that are not at their defaults."""
-
-    path: str
-    has_entry: bool
-    fields: Fields
-
-    def describe(self) -> str:
-        """Return a line for the report."""
-        fields = ", ".join(f"{name}={excerpt(value)}" for name, value in self.fields.items())
-        if self.has_entry:
-            return f"{self.path} has undeclared fields: {fields}"
-        return f"{self.path} has no entry: {fields}"
+GENERATED = ("id", "client_id")  # Fields that a server fills with a new ID.
 
 
 def of_mounts(client: Client, entries: t.Sequence[Entry], table: mounts.Table) -> list[Drift]:
     """Compare all mounts with the entries for mounts. Those that every cluster has count only if they are tuned."""
-    declared = {mounts.prefix_of(entry): entry for entry in entries}
+    declared = {mounts.prefix_of(entry): entry for entry in entries if entry.is_mount}
     items = []
     for prefix, mount in sorted(table.items()):
         entry = declared.get(prefix)
@@ -65,7 +65,7 @@ def of_mounts(client: Client, entries: t.Sequence[Entry], table: mounts.Table) -
             known = {"type", "options.version", *mounts.flat(mounts.declared(entry))}
             fields = {name: value for name, value in fields.items() if name not in known}
         if fields:
-            items.append(Drift(mounts.path_of(prefix), bool(entry), _shown(fields)))
+            items.append(Drift(mounts.path_of(prefix), UNDECLARED_FIELDS if entry else NO_ENTRY, shown(fields)))
     return items
 
 
@@ -88,10 +88,12 @@ def of_objects(client: Client, comparisons: t.Sequence[Change], table: mounts.Ta
         fields = _not_default(path, change.actual, helps[kind], table)
         if identity.kind_of(entry):
             fields.update(_relations(change))
+            if change.actual.get("type") == "external":  # Logins choose its members.
+                fields.pop("member_entity_ids", None)
         fields = dict(undeclared.of(fields, declared[path], helps[kind]))
         if fields:
             route = mounts.route_of(table, path, secret_fields.ROUTES)
-            items[path] = Drift(path, True, _shown(fields, route))
+            items[path] = Drift(path, UNDECLARED_FIELDS, shown(fields, route))
     return list(items.values())
 
 
@@ -112,6 +114,8 @@ def _not_default(path: str, actual: Fields, described: path_help.PathHelp, table
             writable[name] = chosen[name][0]
         else:
             writable[name] = path_help.known_default(route, name) or described.defaults.get(name)
+    if str(actual.get("display_name")).lower() == path.rpartition("/")[2].lower():  # That is its default.
+        writable.pop("display_name", None)
     fields = defaults.of_object(actual, writable, path, is_named=True)
     return {name: value for name, value in fields.items() if value not in chosen.get(name, ())}
 
@@ -120,10 +124,3 @@ def _relations(change: Change) -> Fields:
     """Return the auth methods in which an entity or group has aliases."""
     aliases = sorted((change.actual or {})[identity.ALIASES])
     return {identity.ALIASES: aliases} if aliases else {}
-
-
-def _shown(fields: Fields, route: str = "") -> Fields:
-    shown = {}
-    for name, value in fields.items():
-        shown[name] = HIDDEN if undeclared.has_secret(name, value, route) else value
-    return shown
