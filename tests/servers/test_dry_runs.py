@@ -208,6 +208,9 @@ if IS_OPENBAO:
     def test_the_policies_and_the_drift_reach_into_namespaces(tmp_path):
         entries = [entry("sys/namespaces/team"), entry("team/sys/mounts/kv", type="kv"), entry("team/kv/a", v="1")]
         with SingleServer(LIVE, tmp_path) as server:
+            with pytest.raises(ModuleFailed, match="cannot have write_only"):
+                apply(server, *entries, entry("team/kv/b", {"v": PASSWORD}))
+            assert server.read("sys/namespaces/team") is None
             reader, writer = tokens_for(server, entries)
             settles(server, *entries, token=writer)
             server.call("team/sys/mounts/extra", type="kv")

@@ -344,12 +344,14 @@ def test_a_kv_secret_keeps_the_values_that_it_was_created_with(server):
 
 @pytest.mark.parametrize("key", ["data", "create_only"])
 def test_a_secret_with_the_key_path_is_stored_or_the_run_fails(server, key):
-    try:
-        apply(server, {"path": f"one/path-in-{key}", key: {"path": "/srv/backups"}})
-    except ModuleFailed:
-        assert server.read(f"one/path-in-{key}") != {"path": "/srv/backups"}
-    else:
-        assert server.read(f"one/path-in-{key}") == {"path": "/srv/backups"}
+    path = f"one/folder/path-in-{key}"
+    for _attempt in range(2):
+        try:
+            apply(server, {"path": path, key: {"path": "/srv/backups"}})
+        except ModuleFailed:
+            assert server.read(path) != {"path": "/srv/backups"}
+        else:
+            assert server.read(path) == {"path": "/srv/backups"}
 
 
 @pytest.mark.parametrize("path", ["one/altered", "two/data/altered"])

@@ -219,6 +219,7 @@ def _split(wanted: Configuration, names: t.Collection[str]) -> tuple[Configurati
 def _all_new(wanted: Configuration) -> list[Change]:
     """Return the changes in a namespace that does not exist yet. Without its mounts, any object may be a secret."""
     present = [entry for entry in wanted.entries if entry.present]
+    write_only.check_place(present, mounts.after({}, present))
     changes = [mounts.compare(entry, {}) for entry in present if entry.is_mount]
     for entry in present:
         if not entry.is_mount:

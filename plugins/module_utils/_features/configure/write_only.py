@@ -225,7 +225,16 @@ class WriteOnlyValues:
         entry = change.entry
         if entry.path in self._wanted.resend:
             return change
-        is_version_2 = kv.version(table[mounts.containing(table, entry.path)]) == 2
+        prefix = mounts.containing(table, entry.path)
+        is_version_2 = kv.version(table[prefix]) == 2
+        name = entry.path[len(prefix) :]
+        # The run that created it has failed for this reason, and its repetition must not succeed.
+        if entry.create_only.get("path", name) != name and (change.actual or {}).get("path") == name:
+            raise Refused(
+                f"{entry.path} has its own name in the key path, as OpenBao 2.7.4 stores that key; delete the secret, "
+                "and rename that key or use a KV version 2 mount",
+                secrets_refused=True,
+            )
         stored = _as_stored(entry.create_only, change.actual or {}, is_version_2)
         return dataclasses.replace(change, entry=dataclasses.replace(entry, create_only=stored), repeats_stored=True)
 
