@@ -233,8 +233,8 @@ CONTROLLER_CODE := $(addprefix plugins/,action callback filter inventory lookup 
 .PHONY: check-collection
 check-collection:
 	$(TYPES)
-	@# export_config runs only on the controller.
-	vermin -t=3.8- --no-tips --violations -q --exclude-regex /export_config/ plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
+	@# Only export_config needs principals.py, and it runs only on the controller.
+	vermin -t=3.8- --no-tips --violations -q --exclude-regex /export_config/principals plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
 	@# ansible-core 2.17 supports controllers with Python 3.10.
 	vermin -t=3.10- --no-tips --violations -q $(CONTROLLER_CODE)
 	yamllint -s .

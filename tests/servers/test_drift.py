@@ -171,6 +171,8 @@ def test_what_the_token_cannot_list_is_drift_unless_another_tool_manages_it(serv
         server.call(f"{ACL}filtering", policy=rule.replace('"a"', '"{{ .path }}{{ .key }}"'))
         server.call("auth/approle/role/hidden")
         token = token_with(server, READING, "filtering")
+        assert drift(server, entries, token=token, drift_ignore=ignored)["sys/policies"] == "unreadable"
+        widen(server, "filtering", f'\npath "{ACL}filtering" {{ capabilities = ["read"] }}')
         assert drift(server, entries, token=token, drift_ignore=ignored) == unreadable
 
 
