@@ -17,7 +17,7 @@ jobs:
       options: --privileged --init --volume /tmp  # The tests create namespaces and overlay mounts.
     timeout-minutes: 360
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # Some tests install an earlier release from its commit.
           persist-credentials: false
@@ -26,7 +26,7 @@ jobs:
       - run: make gates STRICT=1
       - name: Keep the logs
         if: failure()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: gates
           include-hidden-files: true

@@ -24,7 +24,7 @@ jobs:
       matrix:
         gate: [properties, server, sim, attack, sequences, soak, turn]
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0  # Some tests install an earlier release from its commit.
           persist-credentials: false
@@ -36,7 +36,7 @@ jobs:
           TURN: ${{ inputs.turn }}
       - name: Keep the logs and the fuzzer's failing inputs
         if: failure()
-        uses: actions/upload-artifact@v6
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.gate }}
           include-hidden-files: true

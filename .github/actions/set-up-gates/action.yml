@@ -5,7 +5,7 @@ description: Adds the programs that only the gates need, among them two more Pyt
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@v6
+    - uses: actions/setup-node@v7
       with:
         node-version: "26"
     - name: Install libfaketime, logrotate and Python
