@@ -52,6 +52,7 @@ class Exchange:
         "_taken",
         "_transport",
         "drain",
+        "has_arrived",
         "keep_alive",
         "request",
         "response_complete",
@@ -69,6 +70,7 @@ class Exchange:
     ) -> None:
         self.request = request
         self.keep_alive = keep_alive
+        self.has_arrived = False  # The protocol sets this at the end of the request's body.
         self.response_complete = False
         self._app = app
         self._transport = transport
@@ -256,7 +258,7 @@ class Exchange:
         self.release()
         self.keep_alive = False
         if self._alone:
-            self._write(reply, early=True)
+            self._write(reply, early=not self.has_arrived)
         else:
             self._refusal = reply
 

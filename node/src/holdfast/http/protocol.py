@@ -385,6 +385,7 @@ class ApiProtocol(HttpToolsProtocol):
             super().on_message_complete()
             self._rest_if_idle()
             return
+        exchange.has_arrived = True
         behind, self._behind = self._behind, None
         if exchange.response_complete:  # It was refused earlier, and the client has now finished sending.
             self.transport.close()

@@ -58,6 +58,18 @@ async def test_an_oversized_chunked_body_is_refused_in_request_order(serve: Any)
         assert len(running.core.requests) == 2
 
 
+async def test_a_refused_chunked_body_that_has_arrived_ends_the_connection(serve: Any) -> None:
+    async with serve(max_request_size=20) as running:
+        connection = await running.connect()
+        head = b"POST /v1/a HTTP/1.1\r\nHost: t\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\n"
+        await connection.send(head)
+        assert (await connection.answer()).status == 100
+        await connection.send(b"40\r\n" + b"x" * 64 + b"\r\n0\r\n\r\n")
+        answer = await connection.answer()
+        assert (answer.status, answer.headers["connection"]) == (413, "close")
+        assert await closed(connection)
+
+
 async def test_continue_is_sent_before_the_body(running: Any, connection: Any) -> None:
     await connection.send(post(7, b"Expect: 100-continue"))
     assert (await connection.answer()).status == 100
