@@ -4,6 +4,7 @@
 # fault, and fails if one of them is a problem. With holdfast_status_fail=false, it only reports them. It needs no
 # access to the hosts, but finds more with it. A cluster that was never built (no keys or CA on this controller, and no
 # initialized server) is not a failure.
+# With holdfast_status_preview, only the second play works. It logs in to no host, and needs no keys.
 #
 # Decisions: plugins/plugin_utils/_features/status/, starting with playbooks.py
 # Keys of holdfast_plan: plan.py there, and the types that it extends
@@ -20,6 +21,10 @@
         step: plan
       register: holdfast_plan
       run_once: true
+
+    - name: Leave out the diagnosis in a preview
+      ansible.builtin.meta: end_play
+      when: holdfast_plan.previewing is defined
 
     - name: Inspect the hosts
       holdfast.raft.raft_host_info:
@@ -43,3 +48,39 @@
         quiet: true
       run_once: true
       when: holdfast_status_fail | default('') | holdfast.raft.flag(true)
+
+- name: Preview the changes of the servers
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='previewing') }}"
+  strategy: linear
+  gather_facts: false
+  any_errors_fatal: true
+  max_fail_percentage: 99
+  vars_files: [vars/plan.yml]
+  tasks:
+    - name: Validate the inventory as build does
+      holdfast.raft.cluster_plan:
+        playbook: build
+      register: holdfast_plan
+      check_mode: true  # It must not wait for the lock.
+      changed_when: false
+      run_once: true
+
+    - name: Validate the settings of each server
+      ansible.builtin.include_role:
+        name: holdfast.raft.holdfast_node
+        tasks_from: server
+        rolespec_validate: false
+      vars:
+        holdfast_node_state: planned
+        _hf_previews: true
+
+    - name: Compare the inventory with the cluster
+      holdfast.raft.cluster_plan:
+        step: preview
+      register: _hf_preview
+      run_once: true
+
+    - name: Show what would change
+      ansible.builtin.debug:
+        msg: "{{ _hf_preview.summary }}"
+      run_once: true

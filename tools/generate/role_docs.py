@@ -99,7 +99,7 @@ TASKS = {
         "remove wipe auto_join auto_join_scheme auto_join_port leader_tls_servername retry_join"
     ),
     "Restart and upgrade": "restart reboot reboot_timeout before_host after_host finish_upgrade accept_policies",
-    "Diagnose": "status_fail status_hosts certificate_days",
+    "Diagnose": "status_fail status_preview status_hosts certificate_days",
     "Save and test snapshots": "snapshot_file snapshot_dir snapshot_keep snapshot_schedule drill_host drill_from",
     "Restore a cluster": ("restore_from restore_shares_file take_over restore_timeout backup recover_despite_quorum"),
     "Recover single secrets": "items items_overwrite items_to items_before items_max_snapshots",

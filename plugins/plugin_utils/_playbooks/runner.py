@@ -13,7 +13,7 @@ from ...module_utils._base.ephemeral import in_ci, in_execution_environment, und
 from ...module_utils._base.errors import RaftError
 from .._ansible.generated import GeneratedFiles
 from .._features.restore import standbys
-from .._features.servers import data_key, failure, ports, restarts, rollback, seal_check, version_change
+from .._features.servers import data_key, failure, ports, preview, restarts, rollback, seal_check, version_change
 from .._features.status import closing, leaders, reminders, show, successors
 from .._plan import advice, cluster_settings, expiry, installed, jobs, lock, written_paths
 from .._plan.inventory.overrides import FORCE_WARNING
@@ -38,6 +38,7 @@ SHARED_STEPS: dict[str, Step[RunInputs]] = {
     "check_seals": Step(seal_check.check_seals),
     "check_successors": Step(successors.check_successors),
     "report_rollback_snapshot": Step(version_change.report_rollback_snapshot),
+    "preview": Step(preview.preview),
     "show": Step(show.show_and_record),
     "check_result": Step(closing.check_result),
     "record_reminders": Step(reminders.record),

@@ -25,14 +25,19 @@ from .wanted import digest_without_joins
 DATABASE_VARIABLES = ("PG", "BAO_PG_", "VAULT_PG_")  # the beginnings of their names
 
 
-def check_request(instance: Instance, inspection: Inspection, find_conflict: t.Callable[[], str]) -> None:
-    """Raise Refused, before any change, if the request cannot work or would harm other software."""
-    options = instance.options
-    if options["audit_log_days"] < -1:
+def check_log_days(days: int) -> None:
+    """Raise Refused for an invalid holdfast_node_audit_log_days."""
+    if days < -1:
         raise Refused(
             "holdfast_node_audit_log_days must be a number of days, -1 to keep all, or 0 for no rotation. Nothing "
             "was changed"
         )
+
+
+def check_request(instance: Instance, inspection: Inspection, find_conflict: t.Callable[[], str]) -> None:
+    """Raise Refused, before any change, if the request cannot work or would harm other software."""
+    options = instance.options
+    check_log_days(options["audit_log_days"])
     if not instance.only_inspects:
         check_kind(instance.module.params, instance.kind)
     current = inspection["storage"]

@@ -53,7 +53,8 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     if not removals.stay:
         raise replacement.error(inputs, removals.leave)
     leaving_servers = departures.find(inputs, run_module, info, removals)
-    _check_unnamed(inputs, info, removals, leaving_servers)
+    responding = [server["name"] for server in leaving_servers["servers"] if server["is_alive"]]
+    check_unnamed(inputs, info, removals, responding)
     if len(removals.stay) < 2 and len(info["members"]) > 2 and inputs.variables.text("holdfast_confirm") != inputs.name:
         raise RaftError(
             f"Of the {len(info['members'])} members of the cluster {inputs.name} only {''.join(removals.stay)} would "
@@ -84,11 +85,11 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     }
 
 
-def _check_unnamed(
-    inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, leaving_servers: Departures
+def check_unnamed(
+    inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, responding: t.Iterable[str] = ()
 ) -> None:
     """Raise RaftError unless each member that would leave only because the inventory lacks it is known to be dead."""
-    alive = {server["name"] for server in leaving_servers["servers"] if server["is_alive"]}
+    alive = set(responding)
     alive.update(member["node_id"] for member in info["members"] if member.get("healthy") is not False)
     names = ", ".join(node_id for node_id in removals.unnamed if node_id in removals.leave and node_id in alive)
     if names:

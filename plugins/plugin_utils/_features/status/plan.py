@@ -12,6 +12,7 @@ from ..._plan.plan import Plan
 
 
 class StatusPlan(Plan, total=False):
+    previewing: list[str]  # with holdfast_status_preview, the hosts whose variables are validated
     inspecting: list[str]  # the hosts that run raft_host_info
     descendants: dict[str, str]  # the histories that descend from the cluster's, with the places of their files
     history_doubt: str  # the reason why such a history may be the cluster's own, or empty

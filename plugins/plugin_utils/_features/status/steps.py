@@ -36,6 +36,8 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
 
     A host that has not responded is left out, because it would only cause another wait.
     """
+    if inputs.variables.flag("holdfast_status_preview") and not inputs.is_from_inventory("holdfast_status_preview"):
+        return {"previewing": inputs.wanted}
     has_own_timeout = client_variables.value(inputs.environment, "CLIENT_TIMEOUT")
     stored = _keys_without_prompt(inputs)
     keys = {"shares_file": stored.shares or None, **seal_key_options(stored)}

@@ -413,6 +413,12 @@ SETTINGS = {
     "holdfast_clean": Setting("str", "The name of the cluster, to confirm its removal."),
     "holdfast_wait_timeout": Setting("int", "Seconds that each wait may take.", default="120", scope=Scope.HOST),
     "holdfast_status_fail": Setting("bool", "Fail when something is wrong.", default="true"),
+    "holdfast_status_preview": Setting(
+        "bool",
+        "Instead of a diagnosis, [show what the inventory would change](operate/status.md#preview-a-change). It is "
+        "not taken from the inventory.",
+        default="false",
+    ),
     "holdfast_status_hosts": Setting(
         "bool",
         "Log in to the hosts to look for the cause of a failure. The playbook `status` does so even if nothing fails.",

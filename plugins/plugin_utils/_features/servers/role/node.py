@@ -19,8 +19,11 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from .....module_utils._base import overrides
 from .....module_utils._base.address import url
 from .....module_utils._base.errors import NothingChanged, RaftError
+from .....module_utils._base.products import HOLDFAST
+from .....module_utils._host.configuration import rendering
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from .....module_utils._host.installation.release import Release
+from .....module_utils._host.node.request import check_log_days
 from .....module_utils._host.pki.chain import Period
 from ...._actions import forecast
 from ...._actions.controller import Templated, Values
@@ -116,6 +119,8 @@ class NodeTask:
         if options["state"] == "absent" or (options["state"] == "previous" and not self._adoption):
             return self._call(arguments)
         packages = self._packages(options, task_arguments.get("prefix") or options["prefix"])
+        if self._variable("_hf_previews"):
+            return self._preview(options, packages.without_host())
         if options["state"] == "previous":
             controller_inputs = {**_description(packages.described()), "adoption": self._adoption}
             return self._call({**arguments, "_given": controller_inputs})
@@ -126,6 +131,14 @@ class NodeTask:
         if result.get("changed"):
             return result
         return {**result, "installations": self._listings}
+
+    def _preview(self, options: Values, package: Package) -> Values:
+        """Validate the options without contacting the host, and return the server that it would get."""
+        validate(options, package, self._variable("holdfast_auto_join"), pgp=bool(self._variable("holdfast_pgp_keys")))
+        check_log_days(options["audit_log_days"])
+        rendering.added_items(options)  # It refuses settings that cannot be written.
+        server = f"{package.release.server} {package.version}" if package.release else HOLDFAST.name
+        return {"changed": False, "server": server, "version": package.version}
 
     @property
     def _plan(self) -> Values:

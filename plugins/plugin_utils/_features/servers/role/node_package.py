@@ -64,6 +64,10 @@ class HostPackage:
         self._compare_checksum(installation, *expected)
         return installation.package
 
+    def without_host(self) -> Package:
+        """Describe the package for an empty host. A version is taken by its name, and only a URL is downloaded."""
+        return dataclasses.replace(self, listing=lambda: "processor|x86_64", copies_program=True).described()
+
     def built(self, target: str) -> Package:
         """Return the verified package for a platform. Download or build it unless it is in the cache."""
         return self._copy() or self._packages.built(target)
