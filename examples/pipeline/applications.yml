@@ -10,7 +10,6 @@
     owner: root
     reload_command: systemctl try-reload-or-restart web
     days_left: 10
-    api: "{{ lookup('ansible.builtin.env', 'VAULT_ADDR') }}/v1"
     due_at: "{{ '%Y-%m-%dT%H:%M:%S' | strftime(now().timestamp() + days_left | int * 86400, utc=true) }}"
   module_defaults:
     ansible.builtin.uri:
@@ -22,6 +21,11 @@
     ansible.builtin.copy:
       owner: "{{ owner }}"
   tasks:
+    - name: Find the active server
+      ansible.builtin.set_fact:
+        api: "{{ lookup('ansible.builtin.pipe', (ansible_playbook_python | quote) ~ ' ci/servers.py') }}/v1"
+      run_once: true
+
     - name: Create the directory
       ansible.builtin.file:
         path: "{{ directory }}"

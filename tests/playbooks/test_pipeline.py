@@ -25,11 +25,13 @@ from framework.archives import faulty_archive
 from framework.manual import blocks, production
 from framework.products import LIVE_GATE
 from framework.single_server import HOLDFAST
+from framework.waiting import until
 from holdfast import __version__
 
 PASSWORD = "the password of the keys"
-MAIN = {"project_id": "22", "ref_type": "branch", "ref": "main", "ref_protected": "true"}
-BRANCH = {**MAIN, "ref": "feature", "ref_protected": "false"}
+MAIN = {"project_id": "22", "ref_type": "branch", "ref": "main", "ref_protected": "true", "pipeline_source": "push"}
+FORK = {**MAIN, "pipeline_source": "merge_request_event"}
+BRANCH = {**FORK, "ref": "feature", "ref_protected": "false"}
 HOSTS = "inventory/hosts.yml"
 CONFIGURATION = "inventory/group_vars/all.yml"
 
@@ -112,6 +114,7 @@ class Team:
         self.edit(CONFIGURATION, lambda values: values.update(ci_issuer=issuer))
         own = {"directory": str(self.place / "web"), "owner": pwd.getpwuid(os.getuid()).pw_name}
         self.edit("applications.yml", lambda plays: plays[0]["vars"].update(own, reload_command="true"))
+        self.by_hand(f"git config --global url.{self.place}/origin.insteadOf ssh://git@127.0.0.1:1/acme/secrets.git")
         self.by_hand("git init -qb main . && git init -qb main --bare ../origin && git remote add origin ../origin")
 
     def edit(self, name, change):
@@ -130,17 +133,22 @@ class Team:
         temporary.mkdir()
         subprocess.run(["git", "clone", "-q", self.place / "origin", self.clone], check=True)
         self.issued = self.jwt(claims)
-        variables = {"CI": "true", "VAULT_ADDR": self.url, **of_runner}
+        variables = {"CI": "true", **of_runner}
         if service == "GitLab":
             (temporary / "key").touch()
             variables["ID_TOKEN"] = self.issued
-            secrets = {"SSH_KEY": str(temporary / "key"), "ANSIBLE_VAULT_PASSWORD_FILE": str(self.password)}
+            variables.update(CI_SERVER_SHELL_SSH_HOST="127.0.0.1", CI_SERVER_SHELL_SSH_PORT="1")
+            variables["CI_PROJECT_PATH"] = "acme/secrets"
+            secrets = dict.fromkeys(("SSH_KEY", "DEPLOY_KEY"), str(temporary / "key"))
+            secrets["ANSIBLE_VAULT_PASSWORD_FILE"] = str(self.password)
         else:
             variables["ACTIONS_ID_TOKEN_REQUEST_URL"] = f"http://127.0.0.1:{self.issuer.server_port}/?api-version=2"
             variables["ACTIONS_ID_TOKEN_REQUEST_TOKEN"] = "request"
             secrets = {"SSH_KEY": "unused", "VAULT_PASSWORD": PASSWORD, "RUNNER_TEMP": str(temporary)}
         if name == "apply":
             variables.update(secrets)
+        else:  # A task that runs a module on a host would fail.
+            (self.clone / "inventory" / "group_vars" / "holdfast.yml").write_text("ansible_python_interpreter: /none")
         commands, always = commands_of(service, name)
         done = self.shell(commands, self.clone, **variables)
         ending = self.shell(always, self.clone, **variables)
@@ -211,13 +219,21 @@ def test_a_team_runs_its_cluster_from_pull_requests(team):
     root_token = json.loads(team.by_hand("ansible-vault view clusters/production/secrets/init.json"))["root_token"]
     team.post("auth/token/revoke-self", root_token)
     team.job("GitHub", "nightly", MAIN)
-    assert "failed" in team.job("GitLab", "apply", BRANCH, fails=True)
+    for claims in (BRANCH, FORK):
+        assert "auth/ci/login has failed" in team.job("GitLab", "apply", claims, fails=True)
+
+    team.edit(CONFIGURATION, lambda values: values.update(holdfast_node_hcl='storage "file" {}'))
+    team.merge()
+    team.job("GitLab", "check", BRANCH, fails=True)
+    assert "holdfast_node_hcl" in team.result("preview")["errors"][0]["message"]
+    team.edit(CONFIGURATION, lambda values: values.pop("holdfast_node_hcl"))
 
     team.edit(CONFIGURATION, change_entries)
     team.edit(HOSTS, replace_first_server)
     team.merge()
     assert "7200" in team.job("GitHub", "check", BRANCH).replace("2h", "7200")
     assert "could not apply" in team.job("GitLab", "check", BRANCH)
+    assert team.result("preview")["changes"] == ["would join: vault4", "would leave: vault1"]
     result = team.result("check")
     assert (result["changed"], result["failed"], result["check_mode"]) == (True, False, True)
     assert (result["written"], result["deleted"]) == (["auth/approle/role/web"], ["sys/mounts/apps"])
@@ -236,19 +252,35 @@ def test_a_team_runs_its_cluster_from_pull_requests(team):
     assert team.shell("git log -1 --format=%an HEAD~", team.clone).stdout == "Ann\n", "it has nothing to commit"
     assert team.credentials() == first
 
-    token = team.token()
-    team.post("sys/auth/by-hand", token, type="userpass")
+    team.by_hand("git pull -q origin main")
+    emergency = blocks("ci", "console", "Work with it")[0].strip()
+    snapshot = f"-e holdfast_snapshot_file={team.place}/before.snap"
+    team.by_hand(f"{emergency.replace('raft.status', 'raft.snapshot')} {snapshot}")
+    team.post("auth/approle/role/by-hand", team.token(), token_policies=["emergency"])
     team.job("GitLab", "nightly", MAIN, fails=True)
     assert team.result("status")["findings"] == []
-    assert [item["path"] for item in team.result("drift")["drift"]] == ["sys/auth/by-hand"]
+    assert [item["path"] for item in team.result("drift")["drift"]] == ["auth/approle/role/by-hand"]
 
-    applications = f"VAULT_ADDR={team.url} VAULT_TOKEN={token} ansible-playbook applications.yml"
+    team.by_hand(f"{emergency.replace('raft.status', 'raft.restore')} {snapshot} -e holdfast_override=newer_token")
+    team.by_hand("git add clusters && git commit -qm Restore --allow-empty && git push -q origin main")
+    team.job("GitLab", "nightly", MAIN)
+    assert team.result("drift")["drift"] == []
+    team.job("GitLab", "apply", MAIN)
+    assert team.credentials() == first
+
+    applications = f"VAULT_TOKEN={team.token()} ansible-playbook applications.yml"
     (team.place / "web" / "secret-id").write_text("expired\n")
     team.by_hand(applications)
     second = team.credentials()
     assert (second[0] != first[0], second[1]) == (True, first[1])
     team.by_hand(f"{applications} -e days_left=31")
     assert not set(team.credentials()) & set(second)
+
+    # The first server that the login tries is dead.
+    team.cluster.stop("vault2")
+    until(lambda: team.shell("python ci/servers.py", team.work).returncode == 0)
+    team.job("GitLab", "check", BRANCH)
+    assert team.result("preview")["changes"] == []
 
 
 @pytest.mark.gate
@@ -261,6 +293,8 @@ def test_a_job_upgrades_with_a_snapshot_that_outlasts_it(archive, tmp_path):
         team.by_hand(blocks("ci", "console", "Prepare the repository")[1] + "git push -q origin main")
         team.edit(CONFIGURATION, lambda values: values.update(holdfast_node_archive=newer))
         team.merge()
+        team.job("GitLab", "check", BRANCH)
+        assert team.result("preview")["changes"] == [f"version: {__version__} -> 9.0.0"]
         team.job("GitLab", "apply", MAIN, SNAPSHOT_DIR=str(tmp_path / "mounted"))
         assert len(list((tmp_path / "mounted").glob("*.snap"))) == 1
         assert not list(team.clone.rglob("*.snap"))

@@ -5,9 +5,9 @@ import os
 import sys
 
 import requests
+import servers
 
 AUDIENCE = "production"
-CA_FILE = "clusters/production/pki/ca.pem"
 TIMEOUT_S = 30
 
 
@@ -26,14 +26,7 @@ def job_token() -> str:
 
 
 def main() -> None:
-    response = requests.post(
-        f"{os.environ['VAULT_ADDR']}/v1/auth/ci/login",
-        json={"role": sys.argv[1], "jwt": job_token()},
-        verify=CA_FILE,
-        timeout=TIMEOUT_S,
-    )
-    if not response.ok:
-        sys.exit(f"The login with the role {sys.argv[1]} has failed: {response.text}")
+    response = servers.call("POST", "auth/ci/login", {"role": sys.argv[1], "jwt": job_token()})
     print(response.json()["auth"]["client_token"])
 
 

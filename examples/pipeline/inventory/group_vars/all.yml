@@ -10,12 +10,17 @@ holdfast_persistent_paths: "{{ lookup('ansible.builtin.env', 'SNAPSHOT_DIR') }}"
 # For GitLab. Put in your server and the ID of your project.
 ci_issuer: {oidc_discovery_url: "https://gitlab.example"}
 ci_any_branch: {project_id: "22"}
-ci_main_branch: {project_id: "22", ref_type: branch, ref: main, ref_protected: "true"}
+ci_main_branch:
+  project_id: "22"
+  ref_type: branch
+  ref: main
+  ref_protected: "true"
+  pipeline_source: [push, schedule, web]  # A merge request from a fork's main has none of these.
 
-# For GitHub:
+# For GitHub. Put in the ID of your repository, because its name can pass to another one.
 # ci_issuer: {oidc_discovery_url: "https://token.actions.githubusercontent.com"}
-# ci_any_branch: {repository: acme/secrets}
-# ci_main_branch: {repository: acme/secrets, ref: refs/heads/main, environment: production}
+# ci_any_branch: {repository_id: "74"}
+# ci_main_branch: {repository_id: "74", ref: refs/heads/main, environment: production, event_name: [push, schedule]}
 
 holdfast_config:
   # The logins of the jobs
@@ -44,8 +49,15 @@ holdfast_config:
       token_ttl: 10m
       token_max_ttl: 4h
 
-  # What applications.yml needs
+  # The administrator's login of ci/emergency.py
   - {path: sys/auth/approle, data: {type: approle}}
+  - path: sys/policies/acl/emergency
+    data:
+      policy: |
+        path "*" { capabilities = ["create", "read", "update", "patch", "delete", "list", "sudo"] }
+  - {path: auth/approle/role/emergency, data: {token_policies: [emergency], token_ttl: 1h, token_max_ttl: 8h}}
+
+  # What applications.yml needs
   - {path: sys/mounts/apps, data: {type: kv-v2}}
   - path: sys/policies/acl/web
     data:
