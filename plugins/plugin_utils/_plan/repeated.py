@@ -22,7 +22,7 @@ from ansible.parsing.splitter import parse_kv
 from ansible.utils.vars import load_extra_vars
 
 from .inventory.extra_vars import MAY_BE_SECRET
-from .inventory.templates import referenced_names
+from .inventory.templates import used_names
 from .inventory.values import RunVariables, Variables
 from .inventory.variables import CLUSTER_ROLE_SETTINGS, LOCATION_VARIABLES, SETTINGS, Scope
 
@@ -99,7 +99,7 @@ def of_task(imported: Variables, written: Variables, evaluate: t.Callable[[t.Any
     repeated = {}
     for name in (*SELECTING, *WORKING):
         value = written.get(name)
-        used = {other: of_this_run[other] for other in sorted(_used_names(value, written)) if other in of_this_run}
+        used = {other: of_this_run[other] for other in sorted(used_names(value, written)) if other in of_this_run}
         lost = {other: used[other] for other in used if other not in SELECTING}
         if name in imported or (lost and name in SELECTING):
             repeated.update(_stand_ins(name, value, lost, name in imported, evaluate))
@@ -128,17 +128,6 @@ def _stand_ins(
     # Each host evaluates the template for itself. The other entries of a list or a dictionary may be secrets.
     scalars = {other: part for other, part in lost.items() if isinstance(part, (str, int))}
     return {**as_written, **scalars}
-
-
-def _used_names(value: t.Any, written: Variables) -> set[str]:
-    """Return the variables that the templates in a value use, directly or through others."""
-    used: set[str] = set()
-    pending = referenced_names(value)
-    while pending:
-        name = pending.pop()
-        used.add(name)
-        pending |= referenced_names(written.get(name)) - used
-    return used
 
 
 def _can_be_printed(value: t.Any) -> bool:

@@ -18,7 +18,7 @@ from ansible.utils.vars import load_extra_vars
 from ...module_utils._base.errors import RaftError
 from .inventory.extra_vars import refusal, refusal_of
 from .inventory.invocation import read_invocation
-from .inventory.templates import check_templates, referenced_names
+from .inventory.templates import check_templates, used_names
 from .inventory.unknown import foreign_variable_warnings, host_errors, of_all_hosts, unused_option_errors
 from .inventory.unseen import UnseenVariables, import_warnings
 from .inventory.values import Variables
@@ -91,13 +91,7 @@ class TaskVariables:
     @functools.cached_property
     def _config_names(self) -> set[str]:
         """Return the names of holdfast_config and the variables that it uses, directly or through others."""
-        names = {CONFIG}
-        pending = [CONFIG]
-        while pending:
-            new_names = referenced_names(self.values.get(pending.pop())) - names
-            names |= new_names
-            pending += new_names
-        return names
+        return {CONFIG, *used_names(self.values.get(CONFIG), self.values)}
 
     def is_from_inventory(self, name: str) -> bool:
         """Return whether a variable is set, but neither with `-e` nor in the import of the playbook."""

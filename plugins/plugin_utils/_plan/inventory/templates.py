@@ -66,6 +66,17 @@ def referenced_names(value: t.Any) -> set[str]:
         return set()
 
 
+def used_names(value: t.Any, written: t.Mapping[str, t.Any]) -> set[str]:
+    """Return the variables that the templates in a value use, directly or through others in `written`."""
+    used: set[str] = set()
+    pending = referenced_names(value)
+    while pending:
+        name = pending.pop()
+        used.add(name)
+        pending |= referenced_names(written.get(name)) - used
+    return used
+
+
 def _parts(value: t.Any) -> list[tuple[str, t.Any]]:
     """Return the parts of a list or a dictionary, each with a label. An entry of a list is also named by its path."""
     if isinstance(value, dict):
