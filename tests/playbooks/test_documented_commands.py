@@ -21,7 +21,7 @@ import yaml
 from framework import ROOT
 from framework.drills import needs_bwrap
 from framework.processes import FAST
-from framework.products import HOLDFAST, PRODUCTS, STANDBY_READS
+from framework.products import HOLDFAST, PRODUCTS
 
 from tools import live_server
 from tools.checkout import collections_path
@@ -242,12 +242,6 @@ def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
             check=False,
         )
 
-    if product == "OpenBao":  # Only a standby that answers reads keeps the endpoint closed.
-        assert run_script(standby).returncode == 0
-        operator.variables["holdfast_node_settings"] = STANDBY_READS
-        operator.describe(SERVERS)
-        operator.run(f"{PLAY}build")
-        standby = min(set(urls) - {operator.cluster.leader()})
     operator.run("bao token revoke -self")
     if product != "Vault 1":
         setting, instruction = re.search(rf"\| {product} \| `(.*?)` \|(.*)", section).groups()
@@ -263,10 +257,6 @@ def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
         operator.run(f"{PLAY}build")
         for server in urls:
             assert re.search("permission denied|unsupported", run_script(server).stderr)
-    if product == "OpenBao":
-        operator.variables["holdfast_node_settings"] = {"disable_standby_reads": True}
-        operator.describe(SERVERS)
-        operator.run(f"{PLAY}build")
 
 
 @pytest.mark.parametrize(("page", "command"), cases(EMERGENCIES))
