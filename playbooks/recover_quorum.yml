@@ -233,6 +233,11 @@
             step: start_history
           run_once: true
       rescue:
+        # The result of a failed step may have replaced it.
+        - name: Return to the plan of the recovery
+          ansible.builtin.set_fact:
+            holdfast_plan: "{{ _hf_recovery }}"
+
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: tasks/fail.yml
 

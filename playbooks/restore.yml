@@ -19,8 +19,9 @@
 #
 # OpenBao's standbys are resealed or restarted afterwards. If that is impossible, the run fails at its end.
 #
-# A restore also removes all tokens that were created after the snapshot. If the current token is one of them, it needs
-# holdfast_override=newer_token. If no token on this controller works afterwards, the run fails at its end.
+# A restore also removes all tokens that were created after the snapshot. The run then asks holdfast_token_command
+# again, or stops with the command to run after a new login. A token that is from no login needs
+# holdfast_override=newer_token.
 #
 # With holdfast_storage=postgresql, the file is a dump of both tables. The current state is always saved first, and
 # every server is sealed while the tables are replaced. Another cluster's dump can only go into an empty database; build
@@ -101,6 +102,7 @@
             state: restored
             force: "{{ holdfast_plan.allows_other_keys }}"
             allow_newer_token: "{{ holdfast_plan.allows_newer_token }}"
+            new_login: "{{ holdfast_plan.new_login | default('nobody') }}"
             leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"
             take_over: "{{ _hf_take_over }}"
             convert: "{{ holdfast_convert | default('') | holdfast.raft.flag(false) }}"

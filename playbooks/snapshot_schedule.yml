@@ -17,9 +17,26 @@
       register: holdfast_plan
       run_once: true
 
+    - name: Look for a restore that has stopped for a new login
+      holdfast.raft.cluster_plan:
+        step: find_restore
+      register: _hf_stopped_restore
+      run_once: true
+
     - name: Install or remove the job
       ansible.builtin.import_tasks: tasks/schedule.yml
+      vars:
+        _hf_snapshot_now: "{{ _hf_stopped_restore.awaits_snapshot }}"
       when: inventory_hostname in holdfast_plan.wanted
+
+    - name: Record that the restored data has its snapshot
+      holdfast.raft.cluster_plan:
+        step: finish_restore
+      run_once: true
+      when:
+        - _hf_stopped_restore.awaits_snapshot
+        - _hf_unstored is skipped
+        - ansible_play_hosts == ansible_play_hosts_all
 
     - name: Show the schedule
       ansible.builtin.debug:

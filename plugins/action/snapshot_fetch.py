@@ -28,8 +28,11 @@ class ActionModule(Action):
         _result, options = self.validate_argument_spec(argument_spec=SPEC)
         download = functools.partial(self._download, options, task_vars)
         install = functools.partial(install_package, self, task_vars)
+        # The dry run of a rebuild installs rclone too, because its empty hosts could not read the target otherwise.
+        is_rebuild = (task_vars.get("holdfast_plan") or {}).get("playbook") == "rebuild"
+        may_install = is_rebuild or not self._task.check_mode
         try:
-            result = fetch_snapshot(download, install, self._connection.fetch_file, self._task.check_mode)
+            result = fetch_snapshot(download, install, self._connection.fetch_file, check_mode=not may_install)
         finally:
             internals.remove_temporary_directory(self, force=True)
         variables = RunVariables(Templated(task_vars, self._templar.template))

@@ -21,7 +21,7 @@ import time
 import typing as t
 
 import requests
-from framework import layouts, secret_search, used_vault
+from framework import layouts, login, secret_search, used_vault
 from framework.ageing import expire_token
 from framework.oracle import Listing, Model, Oracle
 from framework.release_mirror import Mirror
@@ -403,6 +403,46 @@ class Actions:
         lab.own_keys = None
         del lab.variables["holdfast_token_file"]
         self._detector.login(lab.keys, lab.ca)
+
+    def create_login(self, _value: bool) -> None:
+        """Create an administrator who logs in with a password."""
+        for path, body in login.REQUESTS.items():
+            self._write(self._lab.members[0], path, **body)
+
+    def use_login(self, _value: bool) -> None:
+        """Give later plays no token, but a command that logs in at the present members."""
+        lab = self._lab
+        lab.variables.pop("holdfast_token_file", None)
+        lab.variables["holdfast_token_command"] = login.command(lab.home, list(map(lab.url, lab.members)), lab.ca)
+
+    def recover(
+        self,
+        playbook: str,
+        variables: dict[str, t.Any] | None = None,
+        by_time: bool = False,
+        without: t.Collection[str] = (),
+    ) -> None:
+        """Run a recovery with --check, and paste the last command that it prints. That must store a snapshot.
+
+        The data must be that of the last step `snapshots`. With `by_time`, a later snapshot arrives first.
+        """
+        assert self._bucket is not None
+        variables = dict(variables or {})
+        chosen = self._bucket.times()[-1]
+        if by_time:
+            variables["holdfast_restore_from"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(chosen + 1))
+            self._bucket.wait_for_newer(chosen + 1, 3 * self._every)
+        dry_run = self._lab.play(playbook, variables, fails=False, check=True)
+        command = re.findall(r'[^\s"]*ansible-playbook [^"\n]*', dry_run.output.replace("\\n", "\n"))[-1]
+        print(f"           {command}", flush=True)
+        if by_time and time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(chosen)) not in command:
+            raise Unexpected(f"the dry run has chosen another snapshot:\n{dry_run.output}")
+        began = time.monotonic()
+        self._report = self._lab.paste(command)
+        self._bucket.wait_for_newer(time.time() - self._every, 2 * self._every)
+        if playbook != "recover_quorum":
+            self._expect_restored("latest", Span(began, time.monotonic()))
+        self._judge(math.inf, unsealed=False, without=without)
 
     def quiet(self, is_quiet: bool) -> None:
         """Fail a later play that warns, has next steps or reports a restart, unless its step `allows` that line."""

@@ -17,9 +17,6 @@
       holdfast.raft.build.
   when: _hf_outcome.unused_database
 
-- name: Read the cluster's state
-  ansible.builtin.import_tasks: ../show.yml
-
 - name: Warn that retired keys are valid again
   ansible.builtin.debug:
     msg: "{{ _hf_warning | holdfast.raft.warning }}"
@@ -30,12 +27,10 @@
       run the playbook holdfast.raft.rekey
 
 - name: Fail if no token on this controller works
-  ansible.builtin.assert:
-    that: not holdfast_plan.lost_token
-    fail_msg: >-
-      The data are restored, and they know no token that is here: tokens created after the snapshot are gone, and an
-      older one may have expired, because its later renewals are gone too. Give a token that is still valid in the
-      snapshot with holdfast_token_file. You also need it to roll back{{ ' (to ' ~ _hf_outcome.backup_file ~ ')'
-      if _hf_outcome.backup_file else '' }}. If you have none, see "If you have no token left"
-      in docs/operate/tokens-and-policies.md. {{ holdfast_plan.standby_error | default('') }}
-    quiet: true
+  holdfast.raft.cluster_plan:
+    playbook: restore
+    step: require_token
+  register: holdfast_plan
+
+- name: Read the cluster's state
+  ansible.builtin.import_tasks: ../show.yml

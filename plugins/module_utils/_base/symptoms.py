@@ -25,6 +25,7 @@ Rejection = t.Literal[
 ]
 Kind = t.Literal[
     "denied",
+    "no_valid_token",
     "timed_out",
     "server_fault",
     "stays_sealed",
@@ -44,6 +45,7 @@ class Symptom(t.NamedTuple):
 
 
 DENIED = Symptom("denied")  # A server has denied a request with the run's token.
+NO_VALID_TOKEN = Symptom("no_valid_token")  # The run has no token, or one that the cluster does not know.
 TIMED_OUT = Symptom("timed_out")
 SERVER_FAULT = Symptom("server_fault")  # Only a server's log has the cause.
 STAYS_SEALED = Symptom("stays_sealed")  # A server that was given its keys, or needs none, is still sealed.

@@ -10,6 +10,7 @@ Each group of options has a matching documentation fragment.
 from __future__ import annotations
 
 import base64
+import dataclasses
 import functools
 import os
 import time
@@ -30,12 +31,12 @@ from .._base.errors import (
 from .._base.lists import UNKNOWN_HOME, tidy
 from .._base.masking import MaskingModule
 from .._base.secret_files import DECRYPTED
-from .._base.symptoms import DENIED
+from .._base.symptoms import DENIED, NO_VALID_TOKEN
 from .._base.waiter import Waiter
 from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings
 from .._http.failures import describe_origins
 from .._http.proxy.url import Proxy
-from . import forecasting
+from . import forecasting, login
 from .client_variables import env, names, sources, timeout_fallback, verify_fallback
 from .seal import pgp
 from .seal.key_parser import (
@@ -193,13 +194,8 @@ def read_settings(
             "client_key was given without client_cert: give both, or a client_cert that has the key in the same file"
             + describe_origins(origins, "client_key")
         )
-    token = _read_token(params, needs_token)
-    if token:
-        token = word(token, "token")
-        hide([token])
     urls = [params["url"]] if isinstance(params["url"], str) else params["url"]
-    return Settings(
-        token=token,
+    settings = Settings(
         ca_cert=params["ca_cert"],
         ca_path=params["ca_path"],
         client_cert=params["client_cert"],
@@ -212,19 +208,24 @@ def read_settings(
         proxy=Proxy.parse(params["proxy"]) if params["proxy"] else None,
         user_urls=(*urls, *extra_urls),
         origins=origins,
-        deadline=time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S),
         check_mode=check_mode,
     )
+    token = _read_token(params, settings, needs_token)
+    if token:
+        token = word(token, "token")
+        hide([token])
+    deadline = time.monotonic() + params.get("wait_timeout", RATE_LIMIT_TIMEOUT_S)
+    return dataclasses.replace(settings, token=token, deadline=deadline)
 
 
-def _read_token(params: t.Mapping[str, t.Any], needs_token: bool) -> str | None:
+def _read_token(params: t.Mapping[str, t.Any], settings: Settings, needs_token: bool) -> str | None:
     """Return the token from the option that supplies it. Raise KeyStoreError if its file or command has none."""
     token: str | None = params.get("token")
     source = ""
     content = None
     if params.get("token_command"):  # command and file override the token, which may be from the environment
         source = params["token_command"][0]
-        content = from_command(params["token_command"])
+        content = login.output_of(params["token_command"], settings, needs_token, params.get("wait_timeout", 0))
     elif params.get("token_file") and (needs_token or os.path.exists(params["token_file"])):
         source = params["token_file"]
         try:
@@ -232,6 +233,7 @@ def _read_token(params: t.Mapping[str, t.Any], needs_token: bool) -> str | None:
         except KeyStoreError as exc:
             raise KeyStoreError(
                 f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
+                NO_VALID_TOKEN,
                 missing="token",
             ) from exc
     if source:
@@ -239,6 +241,7 @@ def _read_token(params: t.Mapping[str, t.Any], needs_token: bool) -> str | None:
         if not token and needs_token:
             raise KeyStoreError(
                 f"{source} {describe_missing(content, 'token')}: expected a single word, or JSON with root_token",
+                NO_VALID_TOKEN,
                 missing="token",
             )
     return token
@@ -421,9 +424,12 @@ def failure_of(module: Caller, error: Exception) -> dict[str, t.Any]:
         return progress.failure(missing_required_lib(error.library), exception=error.trace)
     if isinstance(error, Forbidden):
         if has_ended(error):
+            error.own_symptoms.append(NO_VALID_TOKEN)
             return progress.failure_of(error, f"{token_source(module)}; {ENDED}")
         if any(module.params.get(name) for name in ("token", "token_file", "token_command")):
             error.own_symptoms.append(DENIED)
+        else:
+            error.own_symptoms.append(NO_VALID_TOKEN)
         return progress.failure_of(error, token_source(module))
     if isinstance(error, RaftError):
         return progress.failure_of(error)

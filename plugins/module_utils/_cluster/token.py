@@ -77,6 +77,22 @@ def time_left(client: Client) -> int | None:
     return ttl if 0 < ttl < _lifetime(token_info) / 4 else None
 
 
+def is_fresh(client: Client) -> bool:
+    """Return whether the token has unlimited uses, and at least half of its lifetime left. Raise RaftError."""
+    token_info = client.get("auth/token/lookup-self").data
+    return not _number(token_info, "num_uses") and _number(token_info, "ttl") >= _lifetime(token_info) / 2
+
+
+def is_from_login(client: Client) -> bool:
+    """Return whether an auth method has issued the token, so that its owner can get another in the same way."""
+    return _is_from_login(_lookup_self(client))
+
+
+def _is_from_login(token_info: t.Mapping[str, t.Any]) -> bool:
+    path = str(token_info.get("path", ""))
+    return path.startswith("auth/") and not path.startswith("auth/token/")
+
+
 def check_survives_restore(client: Client, path: str, made: int) -> None:
     """Raise Refused if the client's token would be invalid after restoring the snapshot `path`.
 
@@ -98,23 +114,28 @@ def check_survives_restore(client: Client, path: str, made: int) -> None:
         reason = f"had to be renewed since this snapshot ({_timestamp(made)})"
     else:
         if period and created + period < now:
-            warn(_expiry_warning(path, int(now) - period))
+            warn(_expiry_warning(path, int(now) - period, _is_from_login(token_info)))
         return
     raise Refused(
         f"the token of this run {reason}, so it would be invalid after restoring {path} and could not undo the "
-        "restore. Nothing was sent. Use an older token, such as the root token (in the playbook restore: "
-        "holdfast_token_file). If someone has a token that is valid in the snapshot, set allow_newer_token (with "
+        "restore. Nothing was sent. Use an older token (in the playbook restore: holdfast_token_file, or the token of "
+        "a login). If someone can log in afterwards, or has a token of the snapshot, set allow_newer_token (with "
         f"raft_dump: force; in the playbook: {overrides.NEWER_TOKEN.setting})",
         overrides.NEWER_TOKEN.symptom,
     )
 
 
-def _expiry_warning(path: str, needed_renewal: int) -> str:
+def _expiry_warning(path: str, needed_renewal: int, can_log_in: bool) -> str:
+    remedy = (
+        "Have a root token ready that the snapshot knows, or the unseal or recovery keys to generate one: see "
+        '"If you have no token left" in docs/operate/tokens-and-policies.md'
+    )
+    if can_log_in:
+        remedy = "Otherwise you must log in again afterwards"
     return (
         f"the token of this run may have expired in {path}. It works after the restore only if it was renewed between "
         f"{_timestamp(needed_renewal)} and that snapshot. The playbooks renew it once a tenth of its lifetime has "
-        "passed, but the schedule does not. Have a root token ready that the snapshot knows, or the unseal or recovery "
-        'keys to generate one: see "If you have no token left" in docs/operate/tokens-and-policies.md'
+        f"passed, but the schedule does not. {remedy}"
     )
 
 

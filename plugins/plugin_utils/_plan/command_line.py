@@ -125,6 +125,9 @@ def launch(words: str, variables: RunVariables) -> str:
     If no survey accepts one of the variables, return a command for another controller.
     """
     name, *arguments = shlex.split(words)
+    if name == "recover_quorum" and "--check" in arguments:  # That dry run has its own template.
+        arguments.remove("--check")
+        name = "recovery_plan"
     inputs = []
     for option, value in zip(arguments[::2], arguments[1::2]):
         if option == "--limit":

@@ -21,6 +21,7 @@ from .inventory import local
 SKIPPED_DIRECTORIES = ("snapshots", "migration", ".git", *local.SUBDIRECTORIES.values())
 IGNORED = (".lock", "backup-reminders", "*.pending", ".new-*")
 PUBLIC = ("*.pem", "*.lock", "env", "cluster.json", "out-of-service")
+UNTRACKED_STATUS = 1  # of git ls-files --error-unmatch
 LARGEST_HASHED = 1 << 20  # bytes; a larger file is compared by its time
 
 
@@ -39,10 +40,12 @@ class Home:
                     self._before[path] = fingerprint
 
     def changed_files(self) -> list[str]:
-        """Return the files that were created, changed or deleted, except those that git ignores."""
+        """Return the files that were created, changed or deleted, except those with nothing to commit."""
         now = self._fingerprints()
         changed = {path for path, _fingerprint in now.items() ^ self._before.items()}
-        return sorted(changed - self._ignored_by_git(changed))
+        deleted = changed - set(now)
+        untracked = deleted - self._tracked_by_git(deleted)
+        return sorted(changed - untracked - self._ignored_by_git(changed))
 
     def _fingerprints(self) -> dict[str, str]:
         fingerprints = {}
@@ -55,12 +58,27 @@ class Home:
                         fingerprints[str(path)] = _fingerprint(path)
         return fingerprints
 
+    def _tracked_by_git(self, paths: t.Collection[str]) -> set[str]:
+        """Return those of the paths that git tracks. If git cannot tell, that may be all of them."""
+        tracked = set()
+        for path in paths:
+            command = ["git", "-C", str(self._existing_directory()), "ls-files", "--error-unmatch", "--", path]
+            try:
+                status = subprocess.run(command, capture_output=True, check=False).returncode
+            except OSError:
+                return set(paths)
+            if status != UNTRACKED_STATUS:
+                tracked.add(path)
+        return tracked
+
+    def _existing_directory(self) -> pathlib.Path:
+        return next(parent for parent in pathlib.Path(self._directory, "file").parents if parent.is_dir())
+
     def _ignored_by_git(self, paths: t.Collection[str]) -> set[str]:
         """Return those of the paths that git ignores. A controller without git ignores none."""
         if not paths:
             return set()
-        existing = next(parent for parent in pathlib.Path(self._directory, "file").parents if parent.is_dir())
-        command = ["git", "-C", str(existing), "check-ignore", "-z", "--stdin"]
+        command = ["git", "-C", str(self._existing_directory()), "check-ignore", "-z", "--stdin"]
         names = b"\0".join(map(os.fsencode, paths))
         try:
             output = subprocess.run(command, input=names, capture_output=True, check=False).stdout

@@ -100,6 +100,7 @@ class Plan(t.TypedDict, total=False):
     settled: bool  # No API work is due, and no host changes.
     info: ClusterInfo  # the result of raft_info, which the summary reuses if the run is `settled`
     versions: list[str]  # the servers' versions before the run
+    new_versions: list[str]  # the versions that the run installs
     checks_policies: bool  # The run names the policies that gain permissions with holdfast's new version.
     installing: list[str]  # the wanted hosts on which something may have to change
     restarting: list[str]  # the servers to restart, in order, with the leader last
@@ -115,7 +116,6 @@ class Plan(t.TypedDict, total=False):
     removal_error: str  # the reason why a shrink fails at its end, or empty
     restored_file: str  # the controller's snapshot or dump to restore, or empty if it is fetched
     standby_error: str  # the description of the standbys that keep the old state, or empty
-    lost_token: bool  # A token worked before the restore, and the leader accepts none of this controller's now.
     old_plan: Options  # the plan for the old cluster's hosts
 
 

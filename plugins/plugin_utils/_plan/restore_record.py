@@ -27,6 +27,7 @@ class Attempt:
     """A restore of `snapshot` that has not finished, with the backup, the ID and the lineage from before it.
 
     If `needs_warning` is None, the backup decides: a restore changes nothing until it has saved that.
+    With `awaits_login`, the data is restored, and the run had no token to store a snapshot of it.
     """
 
     snapshot: str
@@ -34,6 +35,7 @@ class Attempt:
     cluster_id: str
     lineage: list[str]
     needs_warning: bool | None = None
+    awaits_login: bool = False
 
 
 def path_of(inputs: RunInputs) -> str:
@@ -101,6 +103,12 @@ def set_warning(inputs: RunInputs, needs_warning: bool) -> None:
     """Turn the warning of a recorded restore on or off, if possible."""
     if attempt := read(inputs):
         write(inputs, dataclasses.replace(attempt, needs_warning=needs_warning))
+
+
+def await_login(inputs: RunInputs, needs_warning: bool) -> None:
+    """Record that the data is restored, and that the next run of snapshot_schedule must store a snapshot."""
+    if attempt := read(inputs):
+        write(inputs, dataclasses.replace(attempt, needs_warning=needs_warning, awaits_login=True))
 
 
 def is_unfinished(inputs: RunInputs) -> bool:

@@ -185,6 +185,8 @@ class PlannedRun:
             module_base.renew_token(cluster)
 
     def check_token(self) -> None:
+        if self.request.recovery and not leader_among(self.nodes.values()):
+            return  # Nobody can log in yet.
         needs_token = self.work.restarting or self.work.joining or self.request.recovery
         if not needs_token:
             return

@@ -248,6 +248,7 @@ class Controller:
     can_shrink: bool = True
     active_zone: str = ""
     retired_leaders: t.Sequence[str] = ()
+    leaving_ids: t.Sequence[str] = ()  # the node IDs of the retired or removed hosts
     descendants: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)
     history_doubt: str = ""  # the reason why a descendant may be the cluster's own
     retired_states: t.Mapping[str, str] = dataclasses.field(default_factory=dict, hash=False)

@@ -269,7 +269,9 @@ def dead_member(evidence: Evidence) -> t.Iterator[Diagnosis]:
             continue
         # A server that is down, and that matches no member, is the cause.
         is_explained = any(server.name in candidates and not server.unsealed for server in evidence.servers)
-        if evidence.controller.changes_cluster and not is_explained:
+        if evidence.controller.changes_cluster and member.node_id in evidence.controller.leaving_ids:
+            yield Diagnosis(member.node_id, f"the retired member {member.node_id} is dead", "Remove it with shrink")
+        elif evidence.controller.changes_cluster and not is_explained:
             cause = f"the member {member.node_id} ({member.address}) is not healthy, and matches no host"
             yield Diagnosis(member.node_id, cause, "After a change, that can pass. Run the playbook status")
         elif evidence.has_inventory and not candidates:

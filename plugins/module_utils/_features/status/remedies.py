@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import shlex
 import time
 import typing as t
@@ -104,10 +105,11 @@ def rolling_restart(evidence: Evidence, servers: list[ServerFacts]) -> Command:
 
 
 def recover_quorum(evidence: Evidence, condition: str, **variables: str) -> list[Command]:
-    """Return the command that recovers a lost quorum, or none if the data is not in Raft."""
+    """Return the dry run of a quorum recovery, which prints the real command, or none if the data is not in Raft."""
     if evidence.controller.in_database or any(node.shared for node in evidence.nodes):
         return []
-    return only_if(condition, [playbook("recover_quorum", confirm=evidence.controller.cluster_name, **variables)])
+    dry_run = playbook("recover_quorum", **variables)
+    return only_if(condition, [dataclasses.replace(dry_run, text=f"{dry_run.text} --check")])
 
 
 def join(evidence: Evidence, server: ServerFacts, name: str = "build") -> list[Command]:

@@ -20,6 +20,7 @@ class Rebuild(t.TypedDict):
     directory: str  # the controller's directory for the temporary files
     saved_keys: str  # the file with the keys of the lost cluster
     history: str  # the ID of the snapshots' new history
+    command: str  # the command that runs this rebuild, or continues it, with the same snapshot
     choice_warnings: list[str]  # for the closing report
     variables: dict[str, Options]  # the replacements for the user's variables, by phase
 

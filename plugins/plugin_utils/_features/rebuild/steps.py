@@ -18,7 +18,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup import choice, history
-from ..._plan import jobs, validation
+from ..._plan import jobs, logins, validation
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan, kept
 from ..._plan.run_inputs import RunInputs
@@ -158,9 +158,10 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
     # That run may have ended before it had restarted all servers.
     reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, inputs.api()["url"]))
     ca_notes = _ca_notes(inputs)
-    lines = [summary, *(f"note: {note}" for note in ca_notes), *notes]
+    token_notes = logins.notes(inputs) if "restore" in phases else []
+    lines = [summary, *(f"note: {note}" for note in ca_notes), *token_notes, *notes]
+    real_run = alternatives.real_run(inputs, inputs.result.get("file") or path, confirm=inputs.name)
     if inputs.check_mode:
-        real_run = alternatives.real_run(inputs, inputs.result.get("file") or path, confirm=inputs.name)
         lines = [*saved_snapshots.around(inputs, path), *lines, "next:", real_run.command]
     closing_warnings = [*alternatives.describe(inputs, passed_over, "restore"), *ca_notes]
     return {
@@ -173,6 +174,7 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
             "directory": files.directory,
             "saved_keys": files.saved_keys,
             "history": history.new_id(time.time()),
+            "command": real_run.command,
             "choice_warnings": [] if inputs.check_mode else closing_warnings,
             "variables": _variables_by_phase(files, path, snapshot),
         },

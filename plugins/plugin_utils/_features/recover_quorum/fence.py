@@ -15,6 +15,7 @@ import typing as t
 from ....module_utils._base import overrides, symptoms
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.text import playbook_arguments
 from ..._plan import command_line
 from ..._plan.inventory.values import Variables
@@ -27,24 +28,37 @@ MANUAL = "docs/operate/quorum-loss.md"
 
 def hosts_to_fence(
     inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision, addresses: dict[str, str], firewalled: list[str]
-) -> list[str]:
+) -> tuple[list[str], list[str]]:
     """Return the hosts whose firewall must keep the lost members out. Raise RaftError if a host has no fence.
 
+    A dry run without the confirmation instead gets the lines with a command for each fence, as the second value.
     `addresses` has the cluster address that each host gets, as HOST:PORT.
     """
     is_holdfast = bool(decision.survivor.cluster_id)
     if is_holdfast:
-        return []
+        return [], []
     recovered = _recovered_addresses(hosts, decision)
     _check_ports_are_kept(inputs, addresses, recovered)
     if not decision.absent:
-        return []
+        return [], []
     unmoved = _unmoved(hosts, decision, addresses)
     exposed = [host for host in unmoved if host not in firewalled and host not in recovered]
     if exposed and not inputs.use_override(overrides.FENCING):
         moved = _with_free_ports(inputs, hosts, addresses, exposed)
-        raise RaftError(_refusal(inputs, addresses, moved), symptoms.ADVISED)
-    return [] if inputs.check_mode else list(firewalled)
+        risk = (
+            f"If the lost servers start again, they take {', '.join(moved)} back, and all writes since the recovery "
+            "are lost"
+        )
+        choices = _choices(inputs, addresses, moved)
+        if inputs.check_mode and not inputs.variables.text("holdfast_confirm"):
+            return [], [f"The recovery needs a fence. {risk}. See {MANUAL}.", *choices]
+        raise RaftError("\n".join([f"{risk}. Nothing was changed. See {MANUAL}.", *choices]), symptoms.ADVISED)
+    return [] if inputs.check_mode else list(firewalled), []
+
+
+def real_run(inputs: RunInputs) -> NextStep:
+    """Return the command that does what this dry run has shown, or continues this run."""
+    return NextStep(_command(inputs))
 
 
 def reminders(inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision, addresses: dict[str, str]) -> list[str]:
@@ -128,14 +142,12 @@ def _with_free_ports(
     return moved
 
 
-def _refusal(inputs: RunInputs, addresses: dict[str, str], moved: dict[str, str]) -> str:
+def _choices(inputs: RunInputs, addresses: dict[str, str], moved: dict[str, str]) -> list[str]:
     checks = ",".join(dict.fromkeys([*inputs.variables.names("holdfast_override"), overrides.FENCING.name]))
-    return (
-        f"If the lost servers start again, they take {', '.join(moved)} back, and all writes since the recovery are "
-        f"lost. Nothing was changed. See {MANUAL}.\n"
-        f"If the lost hosts may come back, use another cluster port. {_move(inputs, addresses, moved)}\n"
-        f"If the lost hosts are destroyed: {_command(inputs, override=checks)}"
-    )
+    return [
+        f"If the lost hosts may come back, use another cluster port. {_move(inputs, addresses, moved)}",
+        f"If the lost hosts are destroyed: {_command(inputs, override=checks)}",
+    ]
 
 
 def _move(inputs: RunInputs, addresses: dict[str, str], moved: dict[str, str]) -> str:

@@ -21,4 +21,5 @@ class RecoveryPlan(NetworkPlan, JoinPlan, total=False):
     starting: list[str]  # the hosts whose server the run brings back
     former_members: list[str]  # the old members that are back with their data
     fencing: list[str]  # the hosts whose firewall must keep the lost members out before a server starts
+    fence_choices: list[str]  # the lines with which a dry run ends if the recovery has no fence yet
     recovery_warnings: list[str]  # the warnings to show after the recovery

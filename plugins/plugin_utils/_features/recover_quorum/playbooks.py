@@ -54,6 +54,7 @@ RECOVER_QUORUM = Playbook[RunInputs](
         "plan_joins": Step(steps.plan_joins, Stage.REVISE),
         "check_members": Step(steps.check_members),
         "start_history": Step(steps.start_history),
+        "check_result": Step(steps.check_result),
     },
     written_paths=written_paths.of_snapshot,
     removes_servers=True,

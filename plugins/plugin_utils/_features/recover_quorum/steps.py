@@ -11,6 +11,7 @@ import os
 import time
 import typing as t
 
+from ....module_utils._base import symptoms
 from ....module_utils._base.address import endpoint, url
 from ....module_utils._base.errors import RaftError, Refused
 from ....module_utils._base.results import NodeStatus
@@ -20,7 +21,7 @@ from ....module_utils._cluster.models import hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
 from ..._ansible.result_channel import warning_line
-from ..._plan import jobs
+from ..._plan import jobs, logins
 from ..._plan.inventory.hosts import Member
 from ..._plan.modules import NO_TOKEN, RunModule, raft_info
 from ..._plan.plan import MemberEntry, ModuleResult, Plan, kept
@@ -28,7 +29,7 @@ from ..._plan.run_inputs import RunInputs
 from ..servers import build, firewall, ports, version_change
 from ..servers.options import preflight_host
 from ..snapshot import histories
-from ..status import leaders
+from ..status import closing, leaders
 from . import failover, fence, recovery
 from .plan import RecoveryPlan
 
@@ -90,7 +91,7 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
             f"playbook holdfast.raft.unseal with --limit {','.join(sealed)}, holdfast_partial=true and their key in "
             "holdfast_shares_file. Then run this playbook again"
         )
-    run_module("raft_peer", url=urls, node_ids=[], wait_timeout=inputs.wait_timeout)
+    _wait_for_leader(inputs, run_module, urls)
     info = raft_info(run_module, url=urls, probe=False)
     addresses = {member["node_id"]: member["address"] for member in info["members"]}
     ids = {host: _current_id(inputs, member, addresses) for host, member in members.items()}
@@ -120,6 +121,26 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
         "voters": [ids[host] for host in voting],
         "non_voters": [ids[host] for host in ready if host not in voting],
     }
+
+
+def _wait_for_leader(inputs: RunInputs, run_module: RunModule, urls: list[str]) -> None:
+    """Wait until a leader accepts the run's token. If it does not, raise RaftError with the command that continues."""
+    try:
+        run_module("raft_peer", url=urls, node_ids=[], wait_timeout=inputs.wait_timeout)
+    except RaftError as exc:
+        if symptoms.NO_VALID_TOKEN not in exc.symptoms:
+            raise
+        state = "again, but the recovery is not finished"
+        raise RaftError(logins.error(inputs, state, fence.real_run(inputs).command), symptoms.EXPLAINED) from None
+
+
+def check_result(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:
+    """Run the closing check. A dry run ends with the command of the real run."""
+    if not inputs.check_mode or plan["stage"] == "finished":
+        return closing.check_result(inputs, run_module, plan)
+    if plan["fence_choices"]:
+        return closing.check_result(inputs, run_module, plan, notes=plan["fence_choices"])
+    return closing.check_result(inputs, run_module, plan, next_steps=[fence.real_run(inputs)])
 
 
 def check_members(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:
@@ -229,7 +250,7 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
     _check_survivor(inputs, decision)
     failover.check_return(inputs, hosts, decision, leading)
     addresses = _addresses(inputs, hosts)
-    work["fencing"] = fence.hosts_to_fence(inputs, hosts, decision, addresses, firewalled=work["pruning"])
+    work["fencing"], work["fence_choices"] = fence.hosts_to_fence(inputs, hosts, decision, addresses, work["pruning"])
     auto_unseals = _report(inputs, decision.survivor.name)["auto_unseal"]
     starting = [host for host in hosts if host.installed and not host.lost]
     preflight_hosts = []
@@ -416,6 +437,7 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
     """Return the hosts of each task, and the messages. In check mode, no task has hosts."""
     survivor = decision.survivor
     warnings = _warnings(inputs, hosts, decision)
+    token_notes = logins.notes(inputs) if decision.stage == "recover" else []
     emptied = []
     recovering = []
     starting = []
@@ -425,9 +447,9 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
             "changed"
         ]
     elif inputs.check_mode:
-        summary = [*recovery.table(hosts, decision), *warnings]
+        summary = [*recovery.table(hosts, decision), *warnings, *token_notes]
     else:
-        summary = recovery.table(hosts, decision)
+        summary = [*recovery.table(hosts, decision), *token_notes]
         emptied = [host.name for host in decision.emptied]
         starting = [host.name for host in hosts if host.installed and not host.lost]
         if decision.stage == "recover":

@@ -11,7 +11,7 @@ import typing as t
 from ....module_utils._base import symptoms
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep, printed
-from ..._plan import command_line
+from ..._plan import command_line, logins, restore_record
 from ..._plan.changes import result_of
 from ..._plan.inventory.values import Variables
 from ..._plan.plan import Plan
@@ -39,6 +39,26 @@ def with_outcome(inputs: RunInputs, plan: RestorePlan, error: str) -> str:
     if plan.get("schedule") == "present":
         commands.append(NextStep(_schedule_command(inputs)))
     return "\n".join([f"{error.rstrip('.')}. {RESTORED}. Run instead:", *printed(commands)])
+
+
+def login_error(inputs: RunInputs, plan: RestorePlan) -> RaftError:
+    """Record that the run has no token for the rest of its work, and return the error with the command for that."""
+    standby_error = plan.get("standby_error", "")
+    playbooks = ["rolling_restart"] if standby_error else []
+    if result_of(inputs, "_hf_restored").get("unset_roles") and not inputs.foreign(installs=True):
+        playbooks.append("build")
+    if plan.get("schedule") == "present":
+        playbooks.append("snapshot_schedule")
+    command = command_line.in_sequence(playbooks or ["status"], inputs.variables)
+    state = "the restored data, so do not restore again"
+    if rebuild := inputs.variables.value("_hf_rebuild"):
+        command = rebuild["command"]
+        state = "the restored data"
+    else:
+        restore_record.await_login(inputs, needs_warning=bool(standby_error))
+    if standby_error:
+        state += ". Its standbys still have the old data, so keep clients away from them"
+    return RaftError(logins.error(inputs, state, command), symptoms.EXPLAINED)
 
 
 def of_outcome(inputs: RunInputs) -> t.Iterator[Change]:

@@ -40,12 +40,14 @@ class RestorePlan(JoinPlan, total=False):
     replaces_keys: bool  # The stored key file differs from `other_shares`, and is saved before it is replaced.
     unsealing: bool  # An interrupted restore may have left the cluster sealed, so the snapshot's keys are tried.
     allows_other_keys: bool  # Those of the snapshot are given, or the check missing_keys is overridden.
-    allows_newer_token: bool  # The snapshot may lack the run's token: its keys are given, or that is overridden.
+    allows_newer_token: bool  # The snapshot may lack the run's token: see `new_login`, the keys and the override.
+    new_login: str  # who gets a new token if the restore removes this one: `command`, `operator` or `nobody`
     backup: bool  # The current state is saved first.
     dump_backup_dir: str  # empty if the current state cannot be saved
     has_token: bool  # A token on this controller can read the membership.
     own_token: bool  # The cluster accepts the token that the operator gave.
     kept_token: bool  # The stored root token is used instead.
+    lost_token: bool  # A token worked before the restore, and the leader accepts none of this controller's now.
     replaced_token: bool  # The operator's token worked before the restore, and only the root token does now.
     # steps/rejoin.yml
     rejoining: list[str]  # the followers that the restore has left behind

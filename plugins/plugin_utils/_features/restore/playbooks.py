@@ -51,6 +51,7 @@ RESTORE = Playbook[RunInputs](
         "begin_restore": Step(attempts.begin_restore),
         "forget_attempt": Step(attempts.forget_attempt),
         "keep_history": Step(attempts.keep_history),
+        "require_token": Step(steps.require_token, Stage.REVISE),
         "check_result": Step(attempts.check_result),
     },
     written_paths=written_paths.of_restore,

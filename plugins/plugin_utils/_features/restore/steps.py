@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import filecmp
+import functools
 import os
 import time
 import typing as t
@@ -16,20 +17,24 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.secret_files import same_content
+from ....module_utils._cluster import module_base
+from ....module_utils._cluster import token as api_token
 from ....module_utils._cluster.backup import choice, history
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
+from ....module_utils._cluster.seal.key_parser import token_in
+from ....module_utils._cluster.seal.key_sources import from_command
 from ....module_utils._cluster.snapshot.saving import describe_backups
 from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
-from ..._plan import command_line
+from ..._plan import command_line, logins
 from ..._plan.inventory.registered import Registered
-from ..._plan.modules import RunModule, cluster_id_of, raft_info
-from ..._plan.plan import ModuleResult, Options
+from ..._plan.modules import NO_TOKEN, RunModule, cluster_id_of, raft_info
+from ..._plan.plan import ModuleResult, Options, kept
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
 from ..servers import failure
 from ..snapshot import histories, holders
 from ..status import leaders
-from . import attempts
+from . import aftermath, attempts
 from .plan import RestorePlan, SnapshotSource
 from .standbys import keeps_cluster_keys, without_lost_servers
 
@@ -37,6 +42,8 @@ from .standbys import keeps_cluster_keys, without_lost_servers
 def plan_start(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
     """Plan the restore, and notice an interrupted one that has changed the keys but not the token."""
     restore_plan = restore(inputs, run_module, plan)
+    restore_plan["new_login"] = _who_logs_in(inputs, run_module) if restore_plan["own_token"] else "nobody"
+    restore_plan["allows_newer_token"] |= restore_plan["new_login"] != "nobody"
     if restore_plan["resumed"] or not restore_plan["replaces_keys"]:
         return restore_plan
     api = restore_plan["api"]
@@ -48,6 +55,26 @@ def plan_start(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> R
         "snapshot is from before a rekey, run the playbook rekey afterwards to retire its keys again"
     )
     return {**restore_plan, "resumed": True, "warnings": [warning]}
+
+
+def _who_logs_in(inputs: RunInputs, run_module: RunModule) -> str:
+    """Return the option new_login of raft_snapshot."""
+    try:
+        can_be_replaced = run_module(_can_be_replaced)
+    except RaftError:
+        can_be_replaced = False
+    if not can_be_replaced:
+        return "nobody"
+    return "command" if logins.has_command(inputs) else "operator"
+
+
+def _can_be_replaced(caller: module_base.Caller) -> bool:
+    """Return whether the token is from a login, or from a command that gives another one each time."""
+    leader = module_base.cluster_of(caller).leader()
+    if api_token.is_from_login(leader):
+        return True
+    command = caller.params["token_command"]
+    return bool(command) and token_in(from_command(command)) != leader.settings.token
 
 
 def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
@@ -62,9 +89,13 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
     keys = inputs.paths.keys
     # The CA or the token may be missing. The tasks that need them report that.
     info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True)
+    is_unknown = not info.get("token_known", True)
+    if info.get("failed") and logins.has_command(inputs):  # The cluster's data may lack that command's login.
+        info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True, **NO_TOKEN)
+        is_unknown = True
     uses_root_token = False
     # Never bypass a policy that denies access.
-    if keys.has_separate_token and info.get("leader") and not info.get("token_known", True):
+    if keys.has_separate_token and info.get("leader") and is_unknown:
         root_token = _token_options(inputs.api(root_token=True))
         root_info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True, token="", **root_token)
         if root_info.get("members"):
@@ -81,6 +112,8 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
     if snapshot_keys:
         directories += [inputs.paths.old_keys, os.path.dirname(keys.shares_file)]
     token = {"token_file": snapshot_keys, "token_command": []} if resumed else _token_options(api)
+    if uses_root_token:
+        run_module = t.cast(RunModule, functools.partial(run_module, **token))
     source = plan["source"] if "source" in plan else _source(inputs, run_module, info, token)
     replaces_keys = False
     if snapshot_keys and os.path.isfile(keys.shares_file):
@@ -230,12 +263,25 @@ def plan_report(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> 
     restore_plan = restore(inputs, without_lost_servers(inputs, run_module), plan)
     has_stale_standbys = bool(inputs.result.get("stale_standbys"))
     reloads = (has_stale_standbys or restore_plan["restarts_all"]) and not inputs.check_mode
+    if restore_plan["lost_token"]:  # A command would fail again, and might lock its user out.
+        restore_plan["api"] = {**restore_plan["api"], "token_file": "", "token_command": []}
     return {
         **restore_plan,
         "warnings": warnings,
         "has_stale_standbys": has_stale_standbys,
         "reloading": inputs.wanted if reloads else [],
     }
+
+
+def require_token(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
+    """Raise RaftError if no token works with the restored data. A login at a standby may have needed its reload."""
+    if not plan["lost_token"]:
+        return kept(plan)
+    if logins.has_command(inputs) and plan["reloading"]:
+        restore_plan = restore(inputs, without_lost_servers(inputs, run_module), plan)
+        if restore_plan["has_token"]:
+            return {**kept(plan), **restore_plan}
+    raise aftermath.login_error(inputs, plan)
 
 
 def plan_repair(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:

@@ -192,6 +192,7 @@ def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Se
     product = inputs.registered(change.hosts[0]).inspection["server"]
     return {
         "versions": list(running_versions) or _versions(change.old_builds),
+        "new_versions": _versions(change.new_builds),
         "checks_policies": product == HOLDFAST.name and not inputs.check_mode,
     }
 

@@ -56,6 +56,7 @@ def gather(
         snapshot_target = inputs.schedule.to
     status_plan = t.cast(StatusPlan, plan)  # Other playbooks lack its keys.
     retired_leaders = status_plan.get("retired_leaders", ())
+    leaving_hosts = [host for host in inputs.leavers if host in inputs.hostvars]
     retired = inputs.servers(inputs.leavers) if retired_leaders else {}
     observed = Observation.from_dict(info["observed"])
     controller = Controller(
@@ -64,6 +65,7 @@ def gather(
         descendants=status_plan.get("descendants", {}),
         history_doubt=status_plan.get("history_doubt", ""),
         retired_leaders=retired_leaders,
+        leaving_ids=[str(inputs.hostvars[host].get("holdfast_node_id") or host) for host in leaving_hosts],
         retired_states=status_plan.get("retired_states", {}),
         retired={host: member.node_id for host, member in retired.items()},
         cluster_name=inputs.name,

@@ -122,7 +122,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     lines = summary.lines(info, run, evidence, findings)
     if next_steps:
         lines += ["next:", *printed(next_steps)]
-    fails = bool(key_error or plan.get("lost_token") or plan.get("removal_error") or plan.get("standby_error"))
+    fails = bool(key_error or plan.get("removal_error") or plan.get("standby_error"))
     if fails:
         lines = [*changes.describe(inputs, run_changes), *lines]
     if inputs.variables.flag("_hf_shown"):
@@ -410,6 +410,7 @@ def run_facts(inputs: RunInputs, plan: Plan, wrote_shell: bool = False) -> summa
         service=inputs.service,
         environment=inputs.paths.environment if wrote_shell and not command_line.is_awx_job(inputs.variables) else "",
         before=plan.get("versions", ()),
+        planned_versions=plan.get("new_versions", ()),
         # OpenBao and Vault cannot roll back once the new version has been leader.
         finished=finishes_upgrade or bool(inputs.release or inputs.service),
         ui=inputs.playbook.shows_ui and _has_ui(inputs),

@@ -51,6 +51,13 @@ def test_a_recovery_does_not_wait_for_the_lost_leader(build: Build) -> None:
     assert lost.requests == []
 
 
+def test_a_recovery_begins_without_a_token_if_there_is_no_leader(build: Build) -> None:
+    build.options.update(recovery=True, token_command=["false"])
+    del build.hosts["n1"]
+    build.lab.nodes["n1"].stop()
+    assert not build.run()["token"]
+
+
 @pytest.mark.parametrize(
     ("version", "data_format", "is_old"), [("0.5.0", 7, True), ("0.9.0", 6, True), ("0.6.0", 7, False)]
 )

@@ -80,7 +80,7 @@ def test_a_module_returns_a_denied_token(lab):
     cluster = lab.cluster("n1")
     cluster.denied = ["sys/storage/raft/configuration"]
     assert failure_of(lab.params(cluster)) == [DENIED]
-    assert failure_of(lab.params(cluster, token="unknown")) == [], "no policy would help this token"
+    assert failure_of(lab.params(cluster, token="unknown")) == [symptoms.NO_VALID_TOKEN], "no policy would help"
 
 
 def test_a_module_returns_its_failed_connections():

@@ -39,6 +39,17 @@ def test_a_file_that_the_run_wrote_before_the_home_was_known_counts(tmp_path):
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
+def test_a_deleted_file_counts_only_if_git_tracks_it(tmp_path):
+    subprocess.run(["git", "init", "-q", tmp_path], check=True)
+    write(tmp_path, tracked="", untracked="")
+    subprocess.run(["git", "-C", tmp_path, "add", "tracked"], check=True)
+    home = home_files.Home(str(tmp_path), math.inf)
+    for name in ("tracked", "untracked"):
+        (tmp_path / name).unlink()
+    assert home.changed_files() == [str(tmp_path / "tracked")]
+
+
+@pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
 def test_what_git_ignores_is_left_out(tmp_path):
     subprocess.run(["git", "init", "-q", tmp_path], check=True)
     write(tmp_path, **{".gitignore": "*.key"})

@@ -69,9 +69,9 @@ ROWS: list[tuple[str, dict[str, t.Any], str]] = [
     (
         "restore",
         {**STORED, "holdfast_restore_from": "./yesterday.snap"},
-        "must be latest, the ID of a cluster or a history, or",
+        "must be latest, a time, the ID of a cluster or a history, or",
     ),
-    ("restore", {**STORED, "holdfast_restore_from": "2026-01-03"}, ""),  # The refusal needs the stored names.
+    ("restore", {**STORED, "holdfast_restore_from": "yesterday"}, ""),  # The refusal needs the stored names.
     ("restore", {**STORED, "holdfast_snapshot_schedule": False}, "needs the target in holdfast_snapshot_schedule"),
     ("restore", {**STORED, "holdfast_snapshot_file": __file__}, "Set only one of them"),
     ("restore", {**STORED, "holdfast_restore_shares_file": "/no.json"}, "There is no file /no.json"),

@@ -213,7 +213,7 @@ CASES = {
     "the active site is lost": (
         SITES | {"n1": EAST | LOST, "observed": NO_LEADER},
         ["quorum_lost "],
-        [f"{RECOVER} -e holdfast_remove=n1 -e holdfast_active_zone=west"],
+        ["recover_quorum -e holdfast_remove=n1 -e holdfast_active_zone=west --check"],
     ),
     "healthy, without an inventory": ({"inventory": False}, [], []),
     "healthy, asked at one address": ({"inventory": False, "hosts": ["n2"]}, [], []),
@@ -382,7 +382,7 @@ CASES = {
     "two hosts lost": (
         {"n1": LOST, "n2": LOST, "n3": SEALED, "observed": NO_LEADER},
         ["quorum_lost "],
-        [f"{RECOVER} -e holdfast_remove=n1,n2   # only if"],
+        ["recover_quorum -e holdfast_remove=n1,n2 --check   # only if"],
     ),
     "two logins fail, and the third server is sealed": (
         {"n1": NO_LOGIN, "n2": NO_LOGIN, "n3": SEALED, "observed": NO_LEADER},
@@ -392,10 +392,14 @@ CASES = {
     "two logins fail, and the third server has no leader": (
         {"n1": NO_LOGIN, "n2": NO_LOGIN, "observed": NO_LEADER},
         ["quorum_lost "],
-        [RECOVER],
+        ["recover_quorum -e holdfast_remove=n1,n2 --check"],
     ),
     "a firewall rejects the controller at the leader": ({"n1": STOPPED | {"member": {}}}, ["port_blocked n1"], []),
-    "two servers wiped": ({"n1": WIPED, "n2": EMPTY, "observed": NO_LEADER}, ["quorum_lost "], [f"{RECOVER}   #"]),
+    "two servers wiped": (
+        {"n1": WIPED, "n2": EMPTY, "observed": NO_LEADER},
+        ["quorum_lost "],
+        ["recover_quorum --check"],
+    ),
     "one lost and one stopped": (
         {"n1": LOST, "n2": STOPPED, "observed": NO_LEADER},
         ["stopped n2", "unreachable n1"],
@@ -421,7 +425,7 @@ CASES = {
     "all addresses changed": (
         {"n1": FOLLOWER, "observed": NO_LEADER},
         ["no_leader "],
-        [f"{RECOVER} -e holdfast_recover_despite_quorum=true"],
+        ["recover_quorum -e holdfast_recover_despite_quorum=true --check"],
     ),
     "every leader fails": (
         {

@@ -51,11 +51,16 @@ def advice(**options):
         {"addresses": {**MOVED, "n3": "n3.example.com:8201"}},
         {"firewalled": ["n2"]},
         {**OVERRIDES, "holdfast_force": False, "holdfast_override": all_checks_except("fencing")},
-        {"check_mode": True},
+        {"check_mode": True, "holdfast_confirm": "prod"},
     ],
 )
 def test_every_survivor_of_openbao_needs_a_fence(options):
     assert len(advice(**options)) == 2
+
+
+def test_a_dry_run_without_the_confirmation_ends_with_the_command_for_each_fence():
+    fencing, lines = hosts_to_fence(check_mode=True)
+    assert (fencing, lines[1:]) == ([], advice())
 
 
 @pytest.mark.parametrize(
@@ -70,7 +75,7 @@ def test_every_survivor_of_openbao_needs_a_fence(options):
     ],
 )
 def test_the_fences_of_a_recovery(options, fencing):
-    assert hosts_to_fence(**options) == fencing
+    assert hosts_to_fence(**options) == (fencing, [])
 
 
 def test_the_commands_repeat_the_run_with_a_fence_or_the_override():

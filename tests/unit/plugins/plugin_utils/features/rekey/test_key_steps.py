@@ -356,8 +356,11 @@ def test_an_interrupted_restore_is_noticed_although_the_token_still_works(home, 
     ],
 )
 def test_a_restore_notices_that_the_token_is_gone(home, answers, lost, replaced):
-    before = home.run("restore", "plan", Servers(raft_info=members("n1")), holdfast_token="s.new")
-    after = home.run("restore", "plan", Servers(raft_info=answers), before, holdfast_token="s.new")
+    servers = Servers(raft_info=members("n1"), _can_be_replaced=False)
+    before = home.run("restore", "plan", servers, holdfast_token="s.new")
+    after = home.run(
+        "restore", "plan", Servers(raft_info=answers, _can_be_replaced=False), before, holdfast_token="s.new"
+    )
     assert (after["lost_token"], after["replaced_token"]) == (lost, replaced)
 
 

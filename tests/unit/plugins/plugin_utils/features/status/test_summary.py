@@ -136,6 +136,12 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
         ["play upgrade -e holdfast_finish_upgrade=true"],
     ),
     "after an upgrade without a rollback": ({}, {"before": OLDER, "finished": True}, ["version: 1.0 -> 2.0"], []),
+    "the dry run of an upgrade": (
+        {},
+        {"before": ["2.0"], "planned_versions": ["3.0"], "check_mode": True},
+        ["version: 2.0 -> 3.0"],
+        [],
+    ),
     "an upgrade that changed nothing": ({}, {"before": ["2.0"]}, [], []),
     "only status knows the commands for a host": ({"n3": REMOVED}, {}, ["problem: n3"], ["play status"]),
     "an unmanaged server is stopped": (
