@@ -8,7 +8,7 @@ import pathlib
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import attempts
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore import aftermath, attempts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, restore_record
 from ansible_collections.holdfast.raft.tests.unit.plugins import fake_share
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
@@ -184,3 +184,22 @@ def test_an_untested_root_token_is_named_before_the_upload(tmp_path, replaces_ke
     inputs = run_inputs("restore", holdfast_snapshot_dir=str(tmp_path), holdfast_home=str(tmp_path / "prod"))
     summary = step("restore", "begin_restore")(inputs, Servers(), plan)["summary"]
     assert ("the root token in /old.json, which cannot be tested" in summary) == replaces_keys
+
+
+@pytest.mark.parametrize("standby_error", ["", "n3 is stale"])
+def test_snapshot_schedule_finishes_a_restore_that_has_stopped_for_a_login(restore, tmp_path, standby_error):
+    variables = {"holdfast_snapshot_dir": str(tmp_path), "holdfast_home": str(tmp_path / "prod")}
+    scheduling = run_inputs("snapshot_schedule", **variables)
+
+    def awaits_snapshot():
+        return step("snapshot_schedule", "find_restore")(scheduling, Servers(), {})["awaits_snapshot"]
+
+    restore()
+    assert not awaits_snapshot()
+    plan = {"schedule": "present", "standby_error": standby_error}
+    command = str(aftermath.login_error(run_inputs("restore", **variables), plan)).splitlines()[-1]
+    assert ("snapshot_schedule" in command, "rolling_restart" in command) == (True, bool(standby_error))
+    assert awaits_snapshot()
+    step("snapshot_schedule", "finish_restore")(scheduling, Servers(), {})
+    assert not awaits_snapshot()
+    assert restore_record.is_unfinished(scheduling) == bool(standby_error)
