@@ -261,7 +261,7 @@ def test_a_team_runs_its_cluster_from_pull_requests(team):
     assert team.result("status")["findings"] == []
     assert [item["path"] for item in team.result("drift")["drift"]] == ["auth/approle/role/by-hand"]
 
-    team.by_hand(f"{emergency.replace('raft.status', 'raft.restore')} {snapshot} -e holdfast_override=newer_token")
+    team.by_hand(f"{emergency.replace('raft.status', 'raft.restore')} {snapshot}")
     team.by_hand("git add clusters && git commit -qm Restore --allow-empty && git push -q origin main")
     team.job("GitLab", "nightly", MAIN)
     assert team.result("drift")["drift"] == []
