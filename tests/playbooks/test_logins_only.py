@@ -15,6 +15,7 @@ from framework import ROOT, login
 from framework.manual import production, run_commands, set_variables
 from framework.products import PRODUCTS
 from framework.single_server import Api
+from framework.waiting import until
 
 from tools.local_cluster import LocalCluster
 
@@ -114,7 +115,10 @@ def test_one_command_finishes_each_recovery_after_a_new_login(team: Team) -> Non
         error = cluster.play(playbook, *arguments, fails=True).output
         assert "The cluster serves" in error
         assert "no token left" not in error
-        team.log_in().call(f"kv/{playbook}", v="written after the first run")
+        client = team.log_in()
+        client.call(f"kv/{playbook}", v="written after the first run")
+        if playbook == "restore":  # Its command is status, and autopilot needs some seconds to trust the followers.
+            until(lambda: client.request("GET", "sys/storage/raft/autopilot/state").json()["data"]["healthy"])
         team.follow(error)
 
     assert "log in again" in " ".join(cluster.play("restore", "--check", "-e", team.snapshot).output.split())
