@@ -12,4 +12,5 @@ breaking_changes:
   - recover_quorum - a dry run without ``holdfast_confirm`` passes without a fence. Give that variable to have
     it refused.
 bugfixes:
+  - upgrade - a dry run names the new version.
   - playbooks - deleted files that git has never tracked are not listed as to be committed.

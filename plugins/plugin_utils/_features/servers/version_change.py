@@ -85,7 +85,7 @@ def plan_safeguards(
     checks = _plan_checks(inputs, change, preflight, unseals_first)
     obstacle = ci_obstacle(inputs)
     if inputs.playbook.upgrades and not obstacle:  # It has saved a snapshot already.
-        return checks
+        return {"new_versions": _versions(change.new_builds), **checks}
     path = steps.rollback_path(inputs, run_module)
     can_save_now = preflight["has_leader"] or inputs.in_database
     if installed.write_error(inputs, [path]):

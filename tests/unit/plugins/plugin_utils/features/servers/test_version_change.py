@@ -95,6 +95,11 @@ def test_other_runs_save_nothing(arguments):
     assert result["versions"] == ["1.19.0"]
 
 
+@pytest.mark.parametrize("playbook", ["build", "upgrade"])
+def test_a_dry_run_knows_the_new_version(playbook):
+    assert planned(playbook, check_mode=True)["new_versions"] == ["2.0.1"]
+
+
 @pytest.mark.parametrize(("version", "saving"), [(NEW, ["n4"]), (OLD, None)])
 def test_a_new_member_counts_even_with_a_limit(version, saving):
     hosts = {"n4": host(previous="", version=version, running=False)}
