@@ -62,6 +62,9 @@ class Team:
     def follow(self, output: str) -> str:
         """Run the last command that a run has printed."""
         commands = re.findall(r'[^\s"]*ansible-playbook [^"\n]*', output.replace("\\n", "\n"))
+        if "status" in commands[-1]:  # After a restore, autopilot needs some seconds to trust the followers.
+            client = self.log_in()
+            until(lambda: client.request("GET", "sys/storage/raft/autopilot/state").json()["data"]["healthy"])
         return run_commands(self.cluster, f"cd {ROOT} && {commands[-1]}")
 
     def lose_quorum(self) -> tuple[str, str]:
@@ -115,10 +118,7 @@ def test_one_command_finishes_each_recovery_after_a_new_login(team: Team) -> Non
         error = cluster.play(playbook, *arguments, fails=True).output
         assert "The cluster serves" in error
         assert "no token left" not in error
-        client = team.log_in()
-        client.call(f"kv/{playbook}", v="written after the first run")
-        if playbook == "restore":  # Its command is status, and autopilot needs some seconds to trust the followers.
-            until(lambda: client.request("GET", "sys/storage/raft/autopilot/state").json()["data"]["healthy"])
+        team.log_in().call(f"kv/{playbook}", v="written after the first run")
         team.follow(error)
 
     assert "log in again" in " ".join(cluster.play("restore", "--check", "-e", team.snapshot).output.split())
