@@ -80,7 +80,7 @@ class Plan(t.TypedDict, total=False):
     schedule: str  # the state for snapshot_job, or empty to leave the jobs as they are
     all_hosts: list[str]  # the hosts that the playbook visits, with those that leave or belong to the old cluster
     warnings: list[str]  # Ansible shows them.
-    summary: list[str]  # the lines to show
+    summary: str | list[str]  # the lines to show
     # The runner checks where these new keys are stored.
     pki: Options  # the options of holdfast_pki, or nothing if the run issues no certificates
     certificates_due: bool  # holdfast_pki would change a file.

@@ -27,6 +27,7 @@ from ..restore.rules import check_snapshot_file
 from ..restore.standbys import keeps_cluster_keys
 from ..snapshot import histories, holders
 from ..status import leaders
+from ..status.show import as_message
 from . import old_servers, saved_snapshots
 from .plan import RebuildPlan
 
@@ -178,7 +179,7 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
             "choice_warnings": [] if inputs.check_mode else closing_warnings,
             "variables": _variables_by_phase(files, path, snapshot),
         },
-        "summary": lines,
+        "summary": as_message(lines),
         "warnings": warnings,
     }
 

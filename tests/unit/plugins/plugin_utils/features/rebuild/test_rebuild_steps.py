@@ -10,6 +10,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.record import Record
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import backup_path
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.rebuild import steps
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import histories
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot.steps import rollback_path
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, shell_file
@@ -34,7 +35,8 @@ def write(home, files):
 
 
 @pytest.fixture
-def rebuild(tmp_path):
+def rebuild(tmp_path, monkeypatch):
+    monkeypatch.setattr(steps, "as_message", list)
     snapshots = (f"snapshots/{NEWEST}", "snapshots/holdfast-1a2b3c4d-20200101T000000Z.snap")
     write(tmp_path, {"secrets/init.json": "saved", **dict.fromkeys(snapshots, "")})
 
