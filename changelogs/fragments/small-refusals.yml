@@ -6,7 +6,7 @@ security_fixes:
     sudo could record under ``sudo su -``. Give such a task ``no_log`` if it loops over secrets.
 breaking_changes:
   - modules - a task with another address, such as a load balancer's, no longer gets the token from the file ``env``.
-    Give it in ``token``. Run ``build`` to update that file, and source it again.
+    Give it in ``token``.
   - rebuild, restore - without a running cluster, ``latest`` is refused if the old side of a recovery or rehearsal has
     gone on storing snapshots. Name the history or the snapshot.
   - migrate - a resumed move is refused if the old cluster has run in between. Return to it with ``holdfast_back=true``.

@@ -13,7 +13,6 @@ import typing as t
 from ansible.module_utils.basic import env_fallback
 from ansible.module_utils.errors import AnsibleFallbackNotFound
 
-from .._base.address import have_common_url
 from .._base.duration import seconds
 from .._base.errors import RaftError
 
@@ -29,8 +28,6 @@ SUFFIXES = {
 }
 # A cluster's file `env` sets this to the SHA-256 of the token that it exports, a space, and the cluster's home.
 TOKEN_MARK = "HOLDFAST_TOKEN_MARK"
-# It sets this to the same hash, and the cluster's API addresses, separated by spaces.
-TOKEN_ADDRESSES = "HOLDFAST_TOKEN_ADDRESSES"
 
 
 def names(suffix: str) -> list[str]:
@@ -53,12 +50,10 @@ def token_for(environment: t.Mapping[str, str], home: str) -> str:
     return ""
 
 
-def foreign_token_names(environment: t.Mapping[str, str], urls: t.Sequence[str]) -> list[str]:
-    """Return the variables with a token from the file `env` of a cluster that has none of these addresses."""
-    digest, *own_urls = environment.get(TOKEN_ADDRESSES, "").split(" ")
-    if not urls or have_common_url(urls, own_urls):
-        return []
-    return [name for name in names("TOKEN") if _digest(environment.get(name, "")) == digest]
+def marked_token(environment: t.Mapping[str, str]) -> tuple[list[str], str]:
+    """Return the variables that have the token from a cluster's file `env`, and that cluster's home."""
+    digest, _blank, home = environment.get(TOKEN_MARK, "").partition(" ")
+    return [name for name in names("TOKEN") if _digest(environment.get(name, "")) == digest], home
 
 
 def _digest(token: str) -> str:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The decisions of the action that all modules which call the API share. No I/O."""
+"""The decisions of the action that all modules which call the API share."""
 
 from __future__ import annotations
 
@@ -11,7 +11,9 @@ import typing as t
 from ansible.errors import AnsibleActionFail
 
 from ...module_utils._base import symptoms
+from ...module_utils._base.address import have_common_url
 from ...module_utils._cluster import client_variables
+from .._plan import members, shell_file
 from .._plan.advice import with_advice
 from .._plan.inventory.values import RunVariables, names
 from .._plan.plan import Plan
@@ -32,11 +34,14 @@ def moves_to_controller(is_delegated: bool, is_async: bool) -> bool:
 
 def withheld_token_names(arguments: Values, environment: t.Mapping[str, str]) -> list[str]:
     """Return the variables whose token a task must not use, because another cluster's file `env` has set it."""
-    if any(arguments.get(name) for name in TOKEN):
+    token_names, home = client_variables.marked_token(environment)
+    if not token_names or any(arguments.get(name) for name in TOKEN):
         return []
     urls = names(arguments.get("url") or client_variables.value(environment, "ADDR"))
     urls += names(arguments.get("leader_api_addr"))
-    return client_variables.foreign_token_names(environment, urls)
+    record = members.read_if_intact(f"{home}/cluster.json")
+    own_urls = [*shell_file.addresses(f"{home}/env"), *(record.servers if record else ())]
+    return [] if have_common_url(urls, own_urls) else token_names
 
 
 def exposed_keys_warning(arguments: Values, uses_become: bool, is_local: bool) -> str:

@@ -17,7 +17,7 @@ import typing as t
 
 from ...module_utils._base import durable
 from ...module_utils._base.errors import RaftError
-from ...module_utils._cluster.client_variables import TOKEN_ADDRESSES, TOKEN_MARK
+from ...module_utils._cluster.client_variables import TOKEN_MARK
 from ...module_utils._host.facts import text_of
 
 COMMAND_LINK = ".command/holdfast"  # below the cluster's home
@@ -47,8 +47,12 @@ if [ -n "${{{TOKEN_MARK}:-}}" ]; then
     _holdfast_token=$(printf %s "$(printenv "$_holdfast_name")" | {DIGEST})
     [ "$_holdfast_token" != "${{{TOKEN_MARK}%% *}}" ] || unset "$_holdfast_name"
   done
-  unset {TOKEN_MARK} {TOKEN_ADDRESSES} _holdfast_name
+  unset {TOKEN_MARK} _holdfast_name
 fi
+"""
+MARK_TOKEN = f"""\
+{TOKEN_MARK}="$(printf %s "$_holdfast_token" | {DIGEST}) $_holdfast_home"
+export {TOKEN_MARK}
 """
 
 # A new session has no terminal, so ansible-vault cannot prompt.
@@ -82,8 +86,7 @@ def render(home: str, api: t.Mapping[str, t.Any], program: str) -> str:
     text += _export("TLS_SERVER_NAME", shlex.quote(server_name)) if server_name else _unset("TLS_SERVER_NAME")
     text += DROP_MARKED_TOKEN
     if token_command := _token_command(home, api):
-        text += f"if _holdfast_token=$({token_command}); then\n"
-        text += f"{_export('TOKEN', '$_holdfast_token')}{_mark_token(api['url'])}fi\n"
+        text += f"if _holdfast_token=$({token_command}); then\n{_export('TOKEN', '$_holdfast_token')}{MARK_TOKEN}fi\n"
     if program:
         command = _command_path(home, program)
         text += f"[ ! -f {_word(home, command)} ] || PATH={_word(home, os.path.dirname(command))}:$PATH\n"
@@ -135,15 +138,6 @@ def _export(name: str, value: str) -> str:
 
 def _unset(name: str) -> str:
     return f"unset BAO_{name} VAULT_{name}\n"
-
-
-def _mark_token(urls: t.Iterable[str]) -> str:
-    """Return the shell commands that record which cluster the token belongs to."""
-    return (
-        f'{TOKEN_MARK}="$(printf %s "$_holdfast_token" | {DIGEST}) $_holdfast_home"\n'
-        f'{TOKEN_ADDRESSES}="${{{TOKEN_MARK}%% *}} "{shlex.quote(" ".join(sorted(urls)))}\n'
-        f"export {TOKEN_MARK} {TOKEN_ADDRESSES}\n"
-    )
 
 
 def _token_command(home: str, api: t.Mapping[str, t.Any]) -> str:

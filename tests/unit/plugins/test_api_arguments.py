@@ -25,7 +25,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller 
     with_first_server,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import internals
-from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import shell_file
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import members, shell_file
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 API = {
@@ -250,6 +250,7 @@ def test_a_shell_file_leaves_no_tls_setting_of_another_cluster(tmp_path):
         (". production/env", {}, "s.production"),
         (". production/env", {"url": ["https://b", "https://A:443/"]}, "s.production"),
         (". production/env", {"url": "https://b", "leader_api_addr": "https://a"}, "s.production"),
+        (". production/env", {"url": "https://joined-later"}, "s.production"),
         (". production/env", {"url": "https://b"}, ""),
         (". production/env; BAO_ADDR=https://b", {}, ""),
         (". production/env; VAULT_TOKEN=s.own", {"url": "https://b"}, "s.own"),
@@ -257,6 +258,7 @@ def test_a_shell_file_leaves_no_tls_setting_of_another_cluster(tmp_path):
 )
 def test_a_task_gets_the_token_of_a_shell_file_only_for_that_cluster(tmp_path, monkeypatch, script, arguments, token):
     environment = sourced(tmp_path, script)
+    members.write(f"{tmp_path}/production/cluster.json", members.Members("production", "", ["https://joined-later"]))
     monkeypatch.setattr(internals, "task_environment", lambda _action: {})
     task = mock.Mock(action="raft_join", args=arguments)
     action = ActionModule(task, mock.Mock(transport="local"), None, None, mock.Mock(template=lambda value: value), None)
