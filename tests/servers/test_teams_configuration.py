@@ -125,6 +125,8 @@ def test_an_entry_settles_in_every_type_of_mount_and_its_change_is_noticed(serve
     mounts, first, changed = [], [], []
     for kind, rows in (SHARED if server.program == HOLDFAST else SHARED | OTHERS).items():
         table, name = kind.split("/")
+        if name in used_vault.MISSING_TYPES:
+            continue
         mounts.append(entry(f"sys/{table}/all-{name}", type=name, config={"default_lease_ttl": "system"}))
         for below, data, change in rows:
             path = f"{'auth/' * (table == 'auth')}all-{name}/{below}"
