@@ -16,6 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup impo
 from ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot import job, job_state
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.drill import inputs
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.rebuild import steps as rebuild_steps
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.snapshot_fetch import with_commands
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
@@ -276,6 +277,7 @@ class World:
                 return []
             return SNAPSHOT_FACTS if name == "raft_snapshot" else {"nodes": []}
 
+        self.monkeypatch.setattr(rebuild_steps, "as_message", list)  # It reads a setting of Ansible's callback.
         run = self.plan(side, "rebuild", **variables)
         planned = step("rebuild", "plan")(run, without_servers, {})
         if planned["source"]["snapshot"]:
