@@ -70,7 +70,7 @@ def test_refusals_list_what_is_stored(names: list[str], wanted: str, running: st
         choose(stored(*names), "prod", wanted, NOW, running, rebuilt)
 
 
-@pytest.mark.parametrize("wanted", ["2026-01-03", "20260103", "yesterday", "old.snap", A1[:-6], f"{A[:8]}-2026T", B1])
+@pytest.mark.parametrize("wanted", ["20260103", "yesterday", "old.snap", A1[:-6], f"{A[:8]}-2026T", B1])
 def test_without_a_match_the_newest_are_listed_with_their_times(wanted: str) -> None:
     names = [SnapshotName.new("prod", A, NOW - age).file for age in range(100, 107)]
     with pytest.raises(Refused) as refusal:

@@ -7,6 +7,7 @@ The Vault is a table of answers.
 from __future__ import annotations
 
 import types
+from unittest import mock
 
 import pytest
 
@@ -16,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.ch
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.comparison import Comparison, Expected
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.inventory import Survey
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.record import Hasher
+from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 
 POLICIES, SELF, LOOKUP = "sys/policies/acl/", "auth/token/lookup-self", "auth/token/lookup-accessor"
 RULES = 'path "a" { capabilities = ["read"] }'
@@ -48,9 +50,9 @@ class Vault(reader.Reader):
             return types.SimpleNamespace(body=self.get(path), data=self.get(path))
 
         node = types.SimpleNamespace(product=product, version=version, clock_offset=0)
-        settings = types.SimpleNamespace(namespace=None)
-        leader = types.SimpleNamespace(url="https://n1:8200", settings=settings, get=respond, put=respond, node=node)
-        super().__init__(leader)
+        leader = types.SimpleNamespace(url="https://n1:8200", settings=Settings(), get=respond, put=respond)
+        with mock.patch.object(reader, "read_node", return_value=node):
+            super().__init__(leader)
 
     def get(self, path, query=""):
         answer = self.answers.get(path, (404,))
@@ -63,11 +65,6 @@ class Vault(reader.Reader):
 
     def help(self, mount):
         return self.answers.get(f"{mount}?help", {})
-
-
-@pytest.fixture(autouse=True)
-def node(monkeypatch):
-    monkeypatch.setattr(reader, "read_node", lambda leader: leader.node)
 
 
 def checked(changes=(), to="openbao", leave_behind=(), to_version="", **server):
