@@ -213,7 +213,7 @@ def test_a_later_error_shows_only_what_it_adds(output: str) -> None:
 def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes(prefix: str) -> None:
     def result(values: dict[str, str]) -> types.SimpleNamespace:
         fields = {f"{prefix}host": mock.Mock(), f"{prefix}task": task, f"{prefix}result": values}
-        return types.SimpleNamespace(**fields, warnings=[])
+        return types.SimpleNamespace(**fields, warnings=[], is_changed=bool)
 
     callback = CallbackModule()
     display = callback._display = mock.Mock()

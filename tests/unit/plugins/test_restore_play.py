@@ -158,8 +158,8 @@ def test_a_restore_that_leaves_no_valid_token_fails(here: Controller) -> None:
     )
     status, text = here.play("restore", holdfast_snapshot_file=path, holdfast_token_file=str(here.home / "token"))
     assert status != 0
-    assert "they know no token that is here" in text
-    assert "may have expired" in text
+    assert "The cluster serves" in text
+    assert "Log in again, or take a token that this data has" in text
     assert here.backup() in text
 
 

@@ -39,7 +39,9 @@ class Plays:
             tasks.append(
                 {"name": "Wait", "raw": f"while test -d {self.place} -a ! -e {self.place}/go; do sleep 0.1; done"}
             )
-        variables = {"holdfast_group": "all", "holdfast_home": str(self.place), "holdfast_config": []}
+        variables = {"holdfast_group": "all", "holdfast_home": str(self.place)}
+        (self.place / "group_vars").mkdir(exist_ok=True)
+        (self.place / "group_vars" / "all.yml").write_text("holdfast_config: []")
         play = {"hosts": "a", "gather_facts": False, "vars": variables, "tasks": tasks}
         (self.place / "play.yml").write_text(json.dumps([play]))
 
