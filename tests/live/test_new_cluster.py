@@ -39,7 +39,7 @@ def cluster(tmp_path: pathlib.Path) -> t.Iterator[LocalCluster]:
 def test_lifecycle_from_a_release_file_to_removal(cluster: LocalCluster) -> None:
     if IS_VAULT:
         refused = cluster.play("build", "-e", '{"holdfast_node_id": "{{ inventory_hostname }} a"}', fails=True)
-        assert "does not start with the node ID 'n1 a'" in refused.output
+        assert "may not start with the node ID 'n1 a'" in refused.output
         assert not list(cluster.state.rglob("*.key"))
     cluster.play("build")
     session, url = cluster.session(), cluster.url("n1")
