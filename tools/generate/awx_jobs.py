@@ -378,7 +378,7 @@ def from_collection(module: str) -> t.Any:
 def playbook_of(job_name: str) -> t.Any:
     """Return the declaration of the playbook that a job runs."""
     name = (JOBS[job_name].playbook or job_name).replace(" ", "_")
-    return from_collection("_playbooks.declarations").PLAYBOOKS[name]
+    return from_collection("_playbooks.declarations").find_playbook(name)
 
 
 def questions_of(job_name: str) -> list[Question]:

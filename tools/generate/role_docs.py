@@ -335,7 +335,7 @@ def variables() -> str:
     declarations = importlib.import_module(
         "ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations"
     )
-    playbooks = sorted(declarations.PLAYBOOKS.values(), key=lambda playbook: playbook.name)
+    playbooks = sorted(declarations.all_playbooks().values(), key=lambda playbook: playbook.name)
     rows = {}
     summary = []
     for name, setting in known.SETTINGS.items():

@@ -12,9 +12,7 @@ from ...module_utils._base import symptoms
 from ...module_utils._base.ephemeral import in_ci, in_execution_environment, under_runner
 from ...module_utils._base.errors import RaftError
 from .._ansible.generated import GeneratedFiles
-from .._features.restore import standbys
-from .._features.servers import data_key, failure, ports, preview, restarts, rollback, seal_check, version_change
-from .._features.status import closing, leaders, reminders, show, successors
+from .._features.status import closing, leaders, successors
 from .._plan import advice, cluster_settings, expiry, installed, jobs, lock, written_paths
 from .._plan.inventory.overrides import FORCE_WARNING
 from .._plan.modules import RunModule
@@ -22,40 +20,7 @@ from .._plan.plan import ModuleResult, Plan
 from .._plan.playbook import Lock, Playbook, Stage, Step
 from .._plan.run_inputs import RunInputs
 from .._plan.validation import first_error
-
-
-def _add_nothing(_inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> Plan:
-    return {}
-
-
-# Every playbook has these steps.
-SHARED_STEPS: dict[str, Step[RunInputs]] = {
-    "read": Step(_add_nothing, Stage.READ),
-    "check_ports": Step(ports.check_ports),
-    "check_mounts": Step(restarts.check_mounts),
-    "order_returning": Step(data_key.order_returning),
-    "check_data_key": Step(data_key.check_data_key),
-    "check_seals": Step(seal_check.check_seals),
-    "check_successors": Step(successors.check_successors),
-    "report_rollback_snapshot": Step(version_change.report_rollback_snapshot),
-    "preview": Step(preview.preview),
-    "show": Step(show.show_and_record),
-    "check_result": Step(closing.check_result),
-    "record_reminders": Step(reminders.record),
-    "warn_of_standbys": Step(standbys.warn_of_standbys),
-    "plan_standby_restarts": Step(standbys.plan_standby_restarts, Stage.REVISE),
-    "locate_rolled_back": Step(rollback.locate),
-    "find_logs": Step(failure.find_logs),
-    "fail": Step(failure.fail),
-}
-
-
-def find_step(playbook: Playbook[RunInputs], name: str) -> Step[RunInputs]:
-    """Return a playbook's step. Raise RaftError if it has no such step."""
-    steps = {**SHARED_STEPS, **playbook.steps}
-    if name in steps:
-        return steps[name]
-    raise RaftError(f"The playbook {playbook.name} has no step {name}. Use one of these: {', '.join(steps)}")
+from .declarations import find_step
 
 
 def is_first_step(playbook: Playbook[RunInputs], name: str, plan: Plan) -> bool:

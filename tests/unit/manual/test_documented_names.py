@@ -16,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.vari
     known,
     variable_errors,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_playbook
 
 PAGES = sorted(
     [
@@ -72,7 +72,7 @@ def test_the_table_of_variables_names_the_playbooks_that_read_them(playbook: str
     rows = re.findall(r"(?m)^\| `(\w+)` \| \w+ \|[^|]*\| ([^|]+) \|", (ROOT / "docs" / "variables.md").read_text())
     listed = {name for name, playbooks in rows if {"all", playbook} & set(playbooks.split(", "))}
     assert "holdfast_seal" in listed
-    assert listed == PLAYBOOKS[playbook].all_variables & {name for name, _playbooks in rows}
+    assert listed == find_playbook(playbook).all_variables & {name for name, _playbooks in rows}
 
 
 def test_one_table_has_all_variables() -> None:

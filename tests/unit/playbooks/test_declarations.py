@@ -11,8 +11,12 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.modules import migration_step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import SETTINGS, known
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS, find_playbook
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import (
+    all_playbooks,
+    find_playbook,
+    find_step,
+    steps_of,
+)
 
 INCLUDES = ("ansible.builtin.import_playbook", "ansible.builtin.import_tasks", "ansible.builtin.include_tasks")
 PLAN_MODULE = "holdfast.raft.cluster_plan"
@@ -51,26 +55,26 @@ def calls_of(name):
         if task.get("register") == "holdfast_plan":
             planned_playbook = playbook
         calls.append((playbook, task[PLAN_MODULE].get("step", "read")))
-        returns_plan = runner.find_step(PLAYBOOKS[playbook], calls[-1][1]).stage is not None
+        returns_plan = find_step(find_playbook(playbook), calls[-1][1]).stage is not None
         assert returns_plan == (task.get("register") == "holdfast_plan"), task["name"]
     return calls
 
 
 def test_every_playbook_is_declared():
-    assert set(PLAYBOOKS) == {path.stem for path in (ROOT / "playbooks").glob("*.yml")}
+    assert set(all_playbooks()) == {path.stem for path in (ROOT / "playbooks").glob("*.yml")}
 
 
-@pytest.mark.parametrize("name", PLAYBOOKS)
+@pytest.mark.parametrize("name", all_playbooks())
 def test_a_playbook_calls_exactly_its_declared_steps(name):
     first_call, *later_calls = calls_of(name)
-    assert first_call == (name, PLAYBOOKS[name].first_step), "the first task takes the lock"
+    assert first_call == (name, find_playbook(name).first_step), "the first task takes the lock"
     calls = {first_call, *filter(None, later_calls)}
     for playbook, step in calls:
-        assert step in {*PLAYBOOKS[playbook].steps, *runner.SHARED_STEPS}, f"{playbook} does not declare {step}"
-    assert set(PLAYBOOKS[name].steps) <= {step for _playbook, step in calls}
+        assert step in dict(steps_of(find_playbook(playbook))), f"{playbook} does not declare {step}"
+    assert set(find_playbook(name).steps) <= {step for _playbook, step in calls}
 
 
-@pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - READ_ONLY - ENDING_SERVICE))
+@pytest.mark.parametrize("name", sorted(set(all_playbooks()) - READ_ONLY - ENDING_SERVICE))
 def test_a_playbook_that_changes_a_cluster_checks_its_result_once_after_all_work(name):
     tasks = [task for task, variables in tasks_of(ROOT / f"playbooks/{name}.yml", {}) if "_hf_nested" not in variables]
     ending = [task for task, _variables in tasks_of(ROOT / "playbooks/steps/check_result.yml", {})]
@@ -80,7 +84,7 @@ def test_a_playbook_that_changes_a_cluster_checks_its_result_once_after_all_work
     assert tasks.count(ending[0]) == 1, "set _hf_nested for the playbooks that it imports"
     checked = [playbook for playbook, step in filter(None, calls_of(name)) if step == "check_result"]
     # recover_quorum returns to its own plan with set_fact.
-    assert PLAYBOOKS[name if name == "recover_quorum" else checked[-1]].changes, "declare its changes"
+    assert all_playbooks()[name if name == "recover_quorum" else checked[-1]].changes, "declare its changes"
 
 
 @pytest.mark.parametrize("name", sorted(READ_ONLY | ENDING_SERVICE))
@@ -96,7 +100,7 @@ def test_migrate_calls_exactly_the_steps_of_its_own_module():
 
 
 def test_every_variable_is_described_and_has_a_playbook():
-    declared = {name for playbook in PLAYBOOKS.values() for name in playbook.all_variables}
+    declared = {name for playbook in all_playbooks().values() for name in playbook.all_variables}
     assert set(SETTINGS) <= declared <= known()
 
 
@@ -104,12 +108,12 @@ def test_unknown_names_are_refused():
     with pytest.raises(RaftError, match=r"no playbook biuld.*build, clean"):
         find_playbook("biuld")
     with pytest.raises(RaftError, match=r"build has no step plan_repair.*plan_rollback"):
-        runner.find_step(PLAYBOOKS["build"], "plan_repair")
+        find_step(find_playbook("build"), "plan_repair")
 
 
-@pytest.mark.parametrize("playbook", PLAYBOOKS)
+@pytest.mark.parametrize("playbook", all_playbooks())
 def test_the_documented_steps_have_their_stages(playbook):
     stages = {"read": Stage.READ, "plan": Stage.PLAN, "show": None}
-    if "plan" not in PLAYBOOKS[playbook].steps:
+    if "plan" not in find_playbook(playbook).steps:
         del stages["plan"]
-    assert {name: runner.find_step(PLAYBOOKS[playbook], name).stage for name in stages} == stages
+    assert {name: find_step(find_playbook(playbook), name).stage for name in stages} == stages

@@ -20,7 +20,11 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base import results
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.plan import MigrationPlan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import Plan
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import (
+    all_playbooks,
+    find_playbook,
+    find_step,
+)
 from ansible_collections.holdfast.raft.tests.unit.playbooks.returned_keys import returned_keys
 
 DIRECTORY = ROOT / "playbooks"
@@ -47,7 +51,7 @@ class Value(t.NamedTuple):
 def plan_types(playbook):
     """Return the keys and types of the plans that a playbook's steps make."""
     types = t.get_type_hints(Plan)
-    for step in PLAYBOOKS[playbook].steps.values():
+    for step in find_playbook(playbook).steps.values():
         result_type = t.get_type_hints(step.function)["return"]
         if step.stage and t.is_typeddict(result_type):
             types |= t.get_type_hints(result_type)
@@ -140,7 +144,7 @@ class Walk:
         playbook = task[PLAN_MODULE].get("playbook") or plan.playbook
         if playbook == "{{ _hf_playbook }}":
             playbook = variables["_hf_playbook"]
-        step = runner.find_step(PLAYBOOKS[playbook], task[PLAN_MODULE].get("step", "read"))
+        step = find_step(find_playbook(playbook), task[PLAN_MODULE].get("step", "read"))
         keys = returned_keys(step.function)
         if not step.stage:
             return Value(keys | TASK_KEYS, {})
@@ -175,7 +179,7 @@ def unknown_reads(playbooks, edits):
 
 
 def test_each_file_reads_only_the_keys_that_its_steps_return():
-    assert unknown_reads(PLAYBOOKS, {}) == []
+    assert unknown_reads(all_playbooks(), {}) == []
 
 
 @pytest.mark.parametrize(
@@ -199,7 +203,7 @@ def test_each_key_of_a_plan_is_described():
         assert re.findall(r"(?m)^    \w+: [^#\n]*$", path.read_text()) == [], path
 
 
-@pytest.mark.parametrize("playbook", PLAYBOOKS)
+@pytest.mark.parametrize("playbook", all_playbooks())
 def test_the_header_names_the_folder_that_declares_the_playbook(playbook):
     header = (DIRECTORY / f"{playbook}.yml").read_text().partition("\n- name")[0]
     folder, plan_file = re.search(r"# Decisions: (\S+),.*\n# Keys of holdfast_plan: (\S+\.py)", header).groups()

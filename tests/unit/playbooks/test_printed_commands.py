@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import lost
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import replacement
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.variables import known
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import all_playbooks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import advised
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.features.status.test_rules import CASES, evidence
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
@@ -44,7 +44,7 @@ def check_command(text):
     variables = {}
     for value in options.extra_vars:
         variables.update(yaml.safe_load(value) if value.startswith("{") else parse_kv(value))
-    assert playbook.removeprefix("holdfast.raft.") in PLAYBOOKS
+    assert playbook.removeprefix("holdfast.raft.") in all_playbooks()
     assert (options.inventory, variables["holdfast_group"]) == (INVENTORIES, "staging")
     assert set(variables) <= known()
     return variables

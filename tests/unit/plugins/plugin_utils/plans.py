@@ -12,7 +12,10 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.valu
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.plan import ModuleResult
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RunInputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import (
+    find_playbook,
+    find_step,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.step_refusals import on_all_paths
 from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
@@ -57,7 +60,7 @@ def run_inputs(
     groups = {"holdfast": [host for host in hosts if not any(host in others for others in groups.values())], **groups}
     here = [host for host in next(filter(None, groups.values()), []) if not limit or host in limit]
     return RunInputs(
-        playbook=PLAYBOOKS[playbook],
+        playbook=find_playbook(playbook),
         variables=RunVariables({"holdfast_home": f"{HOME}/prod", **given}),
         groups={"all": list(hosts), **groups},
         hostvars=hosts,
@@ -72,7 +75,7 @@ def run_inputs(
 
 def step(playbook: str, name: str):
     """Return the function of a playbook's step."""
-    return on_all_paths(runner.find_step(PLAYBOOKS[playbook], name).function)
+    return on_all_paths(find_step(find_playbook(playbook), name).function)
 
 
 def run_step(inputs, name, plan, run_module, generated=(), **other_inputs):

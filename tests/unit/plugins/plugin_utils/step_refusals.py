@@ -14,13 +14,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs import RunInputs
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import (
+    all_playbooks,
+    steps_of,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
-RULES = {rule for playbook in PLAYBOOKS.values() for rule in playbook.rules}
-STEPS = {
-    step.function for playbook in PLAYBOOKS.values() for step in {**runner.SHARED_STEPS, **playbook.steps}.values()
-}
+RULES = {rule for playbook in all_playbooks().values() for rule in playbook.rules}
+STEPS = {step.function for playbook in all_playbooks().values() for _name, step in steps_of(playbook)}
 GUARDS = list(filter(inspect.isfunction, {first_error, runner.run_step, *RULES, *STEPS}))
 # Optional variables, each with a value and the errors that it is meant to lift.
 VARIABLES = {

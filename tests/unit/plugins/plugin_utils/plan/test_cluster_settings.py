@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import cluster_settings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import all_playbooks, find_playbook
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     Servers,
     run_inputs,
@@ -31,11 +31,11 @@ def two_clusters(playbook, **options):
     return run_inputs(playbook, hosts=hosts, groups=groups, holdfast_cluster_name="production", **options)
 
 
-@pytest.mark.parametrize("playbook", sorted(set(PLAYBOOKS) - set(EMERGENCIES)))
+@pytest.mark.parametrize("playbook", sorted(set(all_playbooks()) - set(EMERGENCIES)))
 @pytest.mark.parametrize("options", [{}, {"limit": ["p1"]}, {"check_mode": True}])
 def test_a_group_with_two_clusters_is_refused(playbook, options):
     with pytest.raises(RaftError, match=rf"production \(p1\) and staging \(s1\).*{CHOICE}"):
-        run_step(two_clusters(playbook, **options), PLAYBOOKS[playbook].first_step, {}, Servers())
+        run_step(two_clusters(playbook, **options), find_playbook(playbook).first_step, {}, Servers())
 
 
 def test_hosts_with_different_settings_are_refused():

@@ -10,7 +10,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import lock
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks import runner
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import all_playbooks
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import HOME, Servers, run_inputs
 
 NEVER_WAITING = {"status", "seal", "unseal", "export_config"}
@@ -24,7 +24,7 @@ def locked(monkeypatch):
 
 
 @pytest.mark.parametrize("in_awx", [False, True])
-@pytest.mark.parametrize("name", PLAYBOOKS)
+@pytest.mark.parametrize("name", all_playbooks())
 def test_every_playbook_that_writes_takes_the_lock(monkeypatch, locked, name, in_awx):
     monkeypatch.setattr(runner, "in_execution_environment", lambda: in_awx)
     runner.take_lock(run_inputs(name))

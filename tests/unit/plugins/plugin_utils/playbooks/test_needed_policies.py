@@ -11,7 +11,7 @@ import pytest
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.module_base import token_source
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import all_playbooks
 
 
 @pytest.mark.parametrize(
@@ -40,5 +40,5 @@ def test_the_policies_are_those_of_the_manual() -> None:
         for names, policies in rows
         for name in re.findall(r"\w+", names)
     }
-    declared = {name: playbook.policies for name, playbook in PLAYBOOKS.items() if playbook.policies}
+    declared = {name: playbook.policies for name, playbook in all_playbooks().items() if playbook.policies}
     assert {name: documented[name] for name in declared} == declared

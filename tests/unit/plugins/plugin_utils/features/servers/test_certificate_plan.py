@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import cer
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import clocks
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import pki_options
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.runner import find_step
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
     HOSTS,

@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.op
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.overrides import FORCE_WARNING
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage, Step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import all_playbooks
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, run_step
 
@@ -103,7 +103,7 @@ def test_older_certificates_are_allowed_only_for_a_ca_of_your_own(variables, all
 
 
 def test_each_check_has_a_playbook():
-    declared = {check for playbook in PLAYBOOKS.values() for check in playbook.overrides}
+    declared = {check for playbook in all_playbooks().values() for check in playbook.overrides}
     assert declared == set(overrides.CHECKS.values())
 
 

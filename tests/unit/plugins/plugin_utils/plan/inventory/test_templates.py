@@ -9,7 +9,7 @@ import typing as t
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_playbook
 from ansible_collections.holdfast.raft.tests.unit.plugins.lookup.test_cluster_hosts import play
 
 pytestmark = pytest.mark.slow
@@ -68,6 +68,6 @@ def test_unused_variables_need_not_be_defined(tmp_path: pathlib.Path) -> None:
     (tmp_path / "hosts.json").write_text(json.dumps({"holdfast": {"vars": variables, "hosts": {"n1": {}}}}))
     _status, text = play("grow", "-i", "hosts.json", home=tmp_path)
     assert "build the cluster first" in text, text
-    assert not {"holdfast_seal", "holdfast_environment"} & PLAYBOOKS["snapshot"].all_variables, (
+    assert not {"holdfast_seal", "holdfast_environment"} & find_playbook("snapshot").all_variables, (
         "a nightly job may lack their secrets"
     )

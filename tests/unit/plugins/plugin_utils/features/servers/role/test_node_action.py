@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.ro
     node_package,
     node_secrets,
 )
-from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import PLAYBOOKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_playbook
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
@@ -202,7 +202,7 @@ def test_key_files_complete_the_static_seal(tmp_path, block, previous_file, expe
     [("build", "present", True), ("build", "absent", False), ("rolling_restart", "present", False)],
 )
 def test_rclone_must_be_available_only_if_the_job_follows(playbook, schedule, checked):
-    plan = {"builds": PLAYBOOKS[playbook].builds, "schedule": schedule}
+    plan = {"builds": find_playbook(playbook).builds, "schedule": schedule}
     task = new_task({"lacks_rclone": True}, holdfast_plan=plan, _hf_member={})
     run(task)
     assert task.host.check_offered.called == checked

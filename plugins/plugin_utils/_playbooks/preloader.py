@@ -1,0 +1,40 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The callback that imports a run's feature in Ansible's main process. See decision 35."""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ansible.plugins.callback import CallbackBase
+
+PLAN_ACTION = "holdfast.raft.cluster_plan"
+
+
+class Preloader(CallbackBase):  # type: ignore[misc]
+    """Imports the code of a planning step before its worker starts, so that all later workers inherit it."""
+
+    CALLBACK_VERSION = 2.0
+    CALLBACK_TYPE = "aggregate"
+    CALLBACK_NAME = "holdfast_preload"
+    CALLBACK_NEEDS_ENABLED = False
+
+    _playbook_name = ""
+
+    def v2_playbook_on_task_start(self, task: t.Any, is_conditional: bool) -> None:
+        if task.action != PLAN_ACTION:
+            return
+        # These would fail on an old ansible-core, which the first play has refused by now.
+        # pylint: disable=import-outside-toplevel
+        from ...module_utils._base.errors import RaftError
+        from .declarations import FEATURES, find_playbook, find_step
+
+        # The arguments are not templated yet. A task without a name continues the latest playbook.
+        for name in (task.get_play().get_vars().get("_hf_playbook"), task.args.get("playbook")):
+            if str(name) in FEATURES:
+                self._playbook_name = str(name)
+        with contextlib.suppress(RaftError):  # The task reports an unknown name.
+            find_step(find_playbook(self._playbook_name), task.args.get("step", "read"))
