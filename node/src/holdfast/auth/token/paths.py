@@ -28,6 +28,7 @@ _TOKEN = Parameter("token", help="The token.")
 _UNUSED = Parameter("token", help="Ignored.")
 _ACCESSOR = Parameter("accessor", help="The accessor of the token.")
 _INCREMENT = Parameter("increment", "duration", "How long the token is to live from now on.")
+_EXTEND_ONLY = Parameter("extend_only", "bool", "Leave the token as it is if the renewal would shorten its life.")
 _LIMITS_ADVICE = "use a token role, which has fields such as token_bound_cidrs and allowed_policies"
 _CUSTOM_ID = "Supplying a custom ID for the token is less secure than having one generated."
 _IGNORED_ID = "A batch token cannot have a custom ID, so the field id has no effect."
@@ -272,6 +273,7 @@ class TokenPaths(BackendType):
 
     async def _extend(self, request: AuthRequest, token: str, salted: str) -> Response:
         increment = fields.duration(request.data, "increment")
+        extend_only = fields.boolean(request.data, "extend_only")
         warnings: list[str] = []
         known = await self._tokens.find(salted)
         if known is None:
@@ -306,6 +308,8 @@ class TokenPaths(BackendType):
                 age=int(now) - int(entry.creation_time),
             )
             warnings.extend(capped)
+            if extend_only and (entry.expires is None or now + seconds < entry.expires):
+                return
             entry.expires = now + seconds
             entry.last_renewal = now
 
@@ -384,7 +388,12 @@ class TokenPaths(BackendType):
         MountRoute(
             "lookup-accessor", {UPDATE: _lookup_accessor}, "Look up a token by its accessor.", parameters=(_ACCESSOR,)
         ),
-        MountRoute("renew-self", {UPDATE: _renew_self}, "Renew the calling token.", parameters=(_INCREMENT, _UNUSED)),
+        MountRoute(
+            "renew-self",
+            {UPDATE: _renew_self},
+            "Renew the calling token.",
+            parameters=(_INCREMENT, _EXTEND_ONLY, _UNUSED),
+        ),
         MountRoute("renew", {UPDATE: _renew}, "Renew a token.", parameters=(_TOKEN, _INCREMENT)),
         MountRoute(
             "renew-accessor",

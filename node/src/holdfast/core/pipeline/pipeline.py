@@ -341,9 +341,7 @@ class Pipeline:
         operation = request.operation
         assert operation is not None
         if operation is Operation.HELP:
-            mount, mount_route = request.mount, request.mount_route
-            text = route.help() if mount is None or mount_route is None else mount_route.help(mount.entry.prefix)
-            return Response({"help": text, "see_also": None}, bare=True)
+            return _help(request, route)
         if not route.handlers:
             raise unsupported_path()
         handler = route.handlers.get(operation)
@@ -533,6 +531,24 @@ class Pipeline:
             parameters=row.parameters,
         )
         return acl if allowed else None
+
+
+def _help(request: Request, route: Route) -> Response:
+    """Return a path's help. It also lists the operations that need sudo, and those that no policy decides about."""
+    mount, mount_route = request.mount, request.mount_route
+    text = route.help() if mount is None or mount_route is None else mount_route.help(mount.entry.prefix)
+    row = mount_route or route
+    if mount_route is not None:
+        is_open = mount_route.login or mount_route.public
+    else:
+        is_open = route.token is not AuthRequirement.REQUIRED and route.resolve_auth is None
+    body = {
+        "help": text,
+        "see_also": None,
+        "needs_sudo": sorted(operation.value for operation in row.handlers if operation in row.sudo),
+        "needs_no_policy": sorted(operation.value for operation in row.handlers if is_open),
+    }
+    return Response(body, bare=True)
 
 
 def status_of(response: Response | None, request: Request) -> int:

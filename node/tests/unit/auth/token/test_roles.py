@@ -35,6 +35,14 @@ async def test_a_renewal_respects_the_limits_of_both_the_token_and_its_role(dev:
         assert longest - 600 < renewed["auth"]["lease_duration"] <= longest
 
 
+async def test_a_shorter_period_shortens_a_token_unless_the_renewal_only_extends(dev: Any) -> None:
+    token = (await created(dev, {"allowed_policies": "a", "period": 3600}, {}))["client_token"]
+    for period, extend_only, expected in ((1200, True, 3600), (7200, True, 7200), (1200, False, 1200)):
+        await dev.done("POST", "auth/token/roles/r", {"period": period})
+        renewed = await dev.done("POST", "auth/token/renew-self", {"extend_only": extend_only}, token)
+        assert expected - 600 < renewed["auth"]["lease_duration"] <= expected
+
+
 async def test_a_role_is_stored_with_openbaos_fields_and_its_tokens_in_format_4(dev: Any) -> None:
     token = (await created(dev, {"allowed_policies": "a", "period": 60}, {}))["client_token"]
     state = dev.core.unsealed()

@@ -256,6 +256,18 @@ async def test_help_comes_from_the_route(dev: Any) -> None:
     assert found.value.status == 403
 
 
+async def test_help_lists_the_operations_that_need_sudo_or_no_policy(dev: Any) -> None:
+    for path, expected in {
+        "sys/policies/acl/any": ([], []),
+        "sys/audit": (["read"], []),
+        "auth/token/accessors": (["list"], []),
+        "sys/seal-status": ([], ["read"]),
+        "sys/wrapping/rewrap": ([], []),
+    }.items():
+        response = await dev.pipeline.run(Request(Operation.HELP, path, {}, dev.token))
+        assert (response.data["needs_sudo"], response.data["needs_no_policy"]) == expected, path
+
+
 async def test_one_route_makes_an_endpoint(dev: Any) -> None:
     """A new endpoint needs only a handler and a route. Limits, token and ACL checks, sudo and help follow."""
 
