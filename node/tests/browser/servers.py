@@ -35,6 +35,19 @@ def write(server: Server, path: str, /, **body: Any) -> Any:
     return response.json
 
 
+def stored(server: Server, path: str) -> Any:
+    """Return the keys of the secret at an API path, in either version of KV."""
+    data = server.get(path).data
+    return data.get("data", data)
+
+
+def set_value(page: Page, key: str, value: str) -> None:
+    """Replace a stored value in the editor."""
+    row = page.get_by_role("group", name=key, exact=True)
+    row.get_by_role("button", name="Show and edit").click()
+    row.get_by_label("Value").fill(value)
+
+
 def token_with(server: Server, name: str, rules: dict[str, list[str]], **options: Any) -> str:
     """Return a token whose policy has these capabilities by path."""
     text = "".join(f'path "{path}" {{\n  capabilities = {names}\n}}\n' for path, names in rules.items())

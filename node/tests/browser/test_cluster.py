@@ -5,16 +5,20 @@ from __future__ import annotations
 
 import base64
 import json
+import re
+import signal
+import time
 from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 
 from tests.browser.chromium import press, screenshot
-from tests.browser.servers import cluster_with_ui, sign_in, token_with
+from tests.browser.servers import cluster_with_ui, sign_in, stored, token_with, write
 from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group
+from tests.integration.test_auto_unseal import configure, restart, seal
 from tests.polling import wait_for
 from tests.postgres import Postgres
 
@@ -98,10 +102,88 @@ def unseal_in_another_tab(first: Page, cluster: ServerGroup, server: Server) -> 
     ):
         enter(key)
         expect(page.get_by_role("alert")).to_contain_text(error)
+    expect(page.get_by_role("alert")).to_have_text(re.compile("theirs again.$"))
     other_holder_enters()
+    expect(page.get_by_role("alert")).to_have_count(0)
+    assert server.post("sys/unseal", {"key": cluster.keys[2][:32] + cluster.keys[1][32:]}).status == 400
+    expect(page.get_by_text("The count has started again")).to_be_visible()
+    screenshot(page, "unseal-again")
+    other_holder_enters()
+    expect(page.get_by_text("The count has started again")).to_have_count(0)
     enter(f" {base64.b64encode(bytes.fromhex(cluster.keys[1])).decode()} ")
     expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
     page.close()
+
+
+def test_a_save_outlasts_a_change_of_leader_and_a_removed_server_says_so(page: Page, tmp_path: Path) -> None:
+    with cluster_with_ui(tmp_path, 3) as cluster:
+        leader = cluster.leader()
+        standby, other = (server for server in cluster.servers.values() if server is not leader)
+        write(leader, "plain/app", gone="old", k="old")
+
+        def stop_leader(route: Route) -> None:
+            """Let the write arrive, and the standby lose its leader before a response to it."""
+            if route.request.method != "POST" or leader.ended():
+                route.fallback()
+                return
+            write(leader, "plain/app", **(route.request.post_data_json or {}))
+            leader.signal(signal.SIGSTOP)
+            route.fallback()
+
+        page.route("**/v1/plain/app", stop_leader)
+        sign_in(page, standby, "edit/plain/app")
+        page.get_by_role("group", name="gone").get_by_role("button", name="Remove").click()
+        press(page, "Save")
+        expect(page.get_by_role("alert").or_(page.get_by_role("link", name="Edit"))).to_contain_text("may have arrived")
+        leader.kill()
+        wait_for(lambda: stored(standby, "plain/app") == {"k": "old"}, "the new leader has the write")
+        press(page, "Undo")
+        press(page, "Save")
+        expect(page.get_by_role("status")).to_have_text("Saved")
+        assert stored(standby, "plain/app") == {"gone": "old", "k": "old"}
+
+        leader.start()
+        cluster.unseal(leader)
+        removed = other if cluster.leader() is standby else standby
+        page.evaluate("sessionStorage.clear()")
+        sign_in(page, removed, "cluster")
+        expect(page.get_by_role("main")).to_contain_text("all members are healthy")
+        newcomer = page.context.new_page()
+        newcomer.goto(removed.address)
+        expect(newcomer.get_by_role("heading", name="Sign in")).to_be_visible()
+        write(cluster.leader(), "sys/storage/raft/remove-peer", server_id=removed.node_id)
+        for open_page in (page, newcomer):
+            expect(open_page.get_by_role("heading", level=1)).to_have_text("This server has been removed")
+        screenshot(page, "removed")
+
+
+def test_a_server_with_auto_unseal_that_is_sealed_by_request_takes_recovery_keys(page: Page, tmp_path: Path) -> None:
+    cluster = ServerGroup(tmp_path, settings={"ui": True})
+    try:
+        server = cluster.add("n1")
+        configure(server, seal(tmp_path, "key"))
+        restart(server)
+        initialized = write(server, "sys/init", recovery_shares=3, recovery_threshold=2)
+        server.token = initialized["root_token"]
+        cluster.leader()
+        page.clock.install()
+        page.goto(server.address)
+        page.get_by_role("textbox", name="Token").fill(server.token)
+        page.clock.pause_at(time.time() + 600)  # The click, not the page's next poll, must find the server sealed.
+        write(server, "sys/seal")
+        page.get_by_role("button", name="Sign in").click()
+        for entered, key in enumerate(initialized["recovery_keys_base64"][:2]):
+            expect(page.get_by_text(f"Recovery keys entered: {entered} of 2")).to_be_visible()
+            screenshot(page, "recovery-keys")
+            page.get_by_label("Recovery key", exact=True).fill(key)
+            press(page, "Unseal")
+        expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+        page.clock.resume()
+        cluster.leader()
+        write(server, "sys/seal")
+        expect(page.get_by_label("Recovery key", exact=True)).to_be_visible()
+    finally:
+        cluster.close()
 
 
 def test_a_server_that_is_not_initialised_names_the_playbook(page: Page, tmp_path: Path) -> None:

@@ -10,28 +10,17 @@ import pytest
 from playwright.sync_api import Browser, Page, Route, expect
 
 from tests.browser.chromium import press, tab
-from tests.browser.servers import sign_in, token_with, visit, write
+from tests.browser.servers import set_value, sign_in, stored, token_with, visit, write
 from tests.integration.harness import Server
 
 pytestmark = pytest.mark.slow
 MARKUP = "<img src=x onerror=alert(1)><script>alert(2)<"
 
 
-def stored(server: Server, path: str) -> object:
-    data = server.get(path).data
-    return data.get("data", data)
-
-
 def value_of(page: Page, key: str) -> object:
     press(page, f"Copy {key}")
     expect(page.get_by_role("status")).to_have_text("Copied")
     return page.evaluate("navigator.clipboard.readText()")
-
-
-def set_value(page: Page, key: str, value: str) -> None:
-    row = page.get_by_role("group", name=key, exact=True)
-    row.get_by_role("button", name="Show and edit").click()
-    row.get_by_label("Value").fill(value)
 
 
 def test_engines_with_keys_are_listed_but_not_opened(page: Page, server: Server) -> None:
@@ -356,7 +345,10 @@ def test_the_editor_hides_values_until_asked_and_points_out_white_space(page: Pa
     page.keyboard.press("Control+v")
     page.keyboard.press("Enter")
     expect(page.get_by_text("The value ends with a line break")).to_be_visible()
-    set_value(page, "windows", "a\nc")
+    page.get_by_role("group", name="windows").get_by_role("button", name="Show and edit").click()
+    page.keyboard.press("Control+End")
+    page.keyboard.press("Backspace")
+    page.keyboard.type("c")
     set_value(page, "huge", "small")
     press(page, "Save")
     expect(page.get_by_role("status")).to_have_text("Saved")
@@ -520,3 +512,42 @@ def test_a_folder_is_whole_although_a_policy_limits_its_pages(page: Page, server
     token = write(server, "auth/token/create", policies=["paged"])["auth"]["client_token"]
     sign_in(page, server, "secrets/secret/paged/", token)
     expect(page.get_by_role("link", name=re.compile(r"^s\d\d"))).to_have_count(12)
+
+
+def test_names_that_differ_in_white_space_look_different(page: Page, server: Server) -> None:
+    for name in ("a", "a ", " a", "a b", "a  b", "a /b"):
+        write(server, f"plain/spaces/{quote(name)}", **{"k": name, "k ": "", "k\t": ""})
+    sign_in(page, server, "secrets/plain/spaces/")
+    expect(page.get_by_role("listitem")).to_have_text(["a␣/", "␣a", "a", "a␣", "a␣␣b", "a b"])
+    press(page, "a␣")
+    expect(page.get_by_role("heading", level=1)).to_have_text("plain/spaces/a␣")
+    assert sorted(page.get_by_role("term").all_inner_texts()) == ["k", "k\\u0009", "k␣"]
+
+
+def test_a_deletion_promises_an_undelete_only_to_a_user_who_may(page: Page, server: Server) -> None:
+    write(server, "secret/data/promise", data={"k": "v"})
+    rules = {"secret/data/promise": ["read", "delete"]}
+    for token, text in (
+        (server.token, "It can be undeleted."),
+        (token_with(server, "deletes", rules), "You may not undelete it"),
+        (token_with(server, "deletes", rules, no_default_policy=True), "Undeleting it needs the capability update"),
+    ):
+        sign_in(page, server, "secrets/secret/promise", token)
+        press(page, "Delete")
+        expect(page.get_by_role("dialog")).to_contain_text(text)
+        page.evaluate("sessionStorage.clear()")
+
+
+def test_the_second_reader_of_a_share_is_told_that_it_was_opened(page: Page, server: Server) -> None:
+    wrapped = server.post("sys/wrapping/wrap", {"k": "v"}, headers={"X-Vault-Wrap-TTL": "1h"})
+    token = wrapped.json["wrap_info"]["token"]
+
+    def overtake(route: Route) -> None:
+        write(server, "sys/wrapping/unwrap", token=token)
+        route.fallback()
+
+    page.route("**/v1/sys/wrapping/unwrap", overtake)
+    page.goto(f"{server.address}/ui/#/unwrap")
+    page.get_by_label("One-time token").fill(token)
+    press(page, "Open")
+    expect(page.get_by_role("alert")).to_contain_text("was opened already. If not by you, tell the sender.")

@@ -3,13 +3,16 @@
 
 from __future__ import annotations
 
+import re
 import signal
+import time
+from email.utils import formatdate
 
 import pytest
 from playwright.sync_api import Browser, Page, Route, expect
 
 from tests.browser.chromium import press, screenshot, tab
-from tests.browser.servers import sign_in, token_with, visit, write
+from tests.browser.servers import set_value, sign_in, token_with, visit, write
 from tests.integration.harness import Server
 from tests.polling import wait_for
 
@@ -122,10 +125,70 @@ def test_signing_out_with_an_ended_token_is_no_alarm(page: Page, server: Server)
     expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
     assert page.get_by_role("alert").count() == 0
 
-    page.get_by_label("Username").fill("alice@example.com")
     page.get_by_role("textbox", name="Password").fill("p")
+    for name in ("alice@example.com", "eve/"):
+        page.get_by_label("Username").fill(name)
+        press(page, "Sign in")
+        expect(page.get_by_role("alert")).to_have_text("Invalid username or password")
+
+
+def test_an_empty_mount_path_is_pointed_out(page: Page, server: Server) -> None:
+    page.goto(server.address)
+    page.get_by_label("Username").fill("eve")
+    page.get_by_role("textbox", name="Password").fill("p")
+    page.get_by_text("Options").click()
+    page.get_by_label("Mount path").fill("")
+    page.get_by_text("Options").click()
     press(page, "Sign in")
-    expect(page.get_by_role("alert")).to_have_text("Invalid username or password")
+    expect(page.get_by_role("alert")).to_contain_text("Enter the mount path")
+    expect(page.get_by_label("Mount path")).to_be_focused()
+
+
+def test_a_form_does_not_repeat_its_action_while_the_next_page_loads(page: Page, server: Server) -> None:
+    write(server, "auth/userpass/users/una", password="p")
+    page.goto(server.address)
+    page.get_by_label("Username").fill("una")
+    page.get_by_role("textbox", name="Password").fill("p")
+    held: list[Route] = []
+    page.route("**/v1/sys/seal-status", lambda route: held.append(route))
+    press(page, "Sign in")
+    expect(page.get_by_role("main")).to_have_attribute("aria-busy", "true")
+    assert not page.locator("form button").evaluate("(button) => (button.focus(), button.matches(':focus'))")
+
+
+def test_a_renewal_never_shortens_the_token(page: Page, server: Server) -> None:
+    sign_in_as(page, server, "ren", "me", token_ttl="49m")
+    token = token_of(page)
+    expiry = server.get("auth/token/lookup-self", token=token).data["expire_time"]
+    changes: list[tuple[dict[str, object], str]] = [
+        ({"token_ttl": "10m"}, "more time left than a renewal gives"),
+        ({"token_max_ttl": "10m", "token_period": "20m"}, "This token cannot be extended"),
+        ({"token_policies": ["other"]}, "This token can no longer be renewed"),
+    ]
+    for settings, text in changes:
+        write(server, "auth/userpass/users/ren", **settings)
+        press(page, "Renew")
+        expect(page.get_by_role("main")).to_contain_text(text)
+        assert server.get("auth/token/lookup-self", token=token).data["expire_time"] == expiry
+
+
+def test_signing_out_goes_by_the_expiry_after_a_renewal(page: Page, server: Server) -> None:
+    sign_in_as(page, server, "rex", "me", token_ttl="10m")
+    write(server, "auth/userpass/users/rex", token_ttl="2h")
+    press(page, "Renew")
+    expect(page.get_by_role("main")).to_contain_text(re.compile("Time left(2 hours|119 minutes)"))
+    entity = server.get("auth/token/lookup-self", token=token_of(page)).data["entity_id"]
+    write(server, f"identity/entity/id/{entity}", disabled=True)
+
+    def an_hour_later(route: Route) -> None:
+        response = route.fetch()
+        route.fulfill(response=response, headers=response.headers | {"date": formatdate(time.time() + 3600)})
+
+    page.route("**/v1/**", an_hour_later)
+    press(page, "Sign out")
+    expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+    assert "the token is not revoked" in page.get_by_role("main").inner_text()
+    page.unroute_all(behavior="ignoreErrors")
 
 
 def test_signing_out_does_not_wait_for_the_server(page: Page, server: Server) -> None:
@@ -171,10 +234,14 @@ def test_the_time_left_runs_down_and_ends_at_the_maximum(page: Page, server: Ser
 
 
 def test_settings_that_are_false_or_zero_are_shown(page: Page, server: Server) -> None:
-    write(server, "auth/token/roles/fixed", renewable=False)
+    write(server, "auth/token/roles/fixed", renewable=False, token_explicit_max_ttl="150m")
     sign_in(page, server, "access/auth/token/fixed")
     expect(page.get_by_role("main")).to_contain_text("renewablefalse")
     expect(page.get_by_role("main")).to_contain_text("token_period0")
+    expect(page.get_by_role("main")).to_contain_text("9000 (2 hours 30 minutes)")
+    lengths = {0: "0 seconds", 119: "119 seconds", 71 * 3600: "2 days 23 hours", 172_801: "2 days 1 second"}
+    for seconds, text in lengths.items():
+        assert page.evaluate("async (seconds) => (await import('/ui/format.js')).duration(seconds)", seconds) == text
 
 
 @pytest.mark.parametrize("link", ["Secrets", "Access", "Cluster", "Me"])
@@ -211,7 +278,53 @@ def test_users_see_their_own_permissions(page: Page, server: Server) -> None:
     press(page, "Renew")
     expect(page.get_by_role("status")).to_have_text("Your token is valid for 60 minutes")
     visit(page, "access", "Access")
-    expect(page.get_by_text("Your policies do not allow you to see this")).to_be_visible()
+    expect(page.get_by_text("That needs the capability list on sys/policies/acl.")).to_be_visible()
+    visit(page, "access/auth/userpass/lee", "Access")
+    expect(page.get_by_text("That needs the capability read on sys/auth.")).to_be_visible()
+
+
+def test_a_checked_path_gets_the_answer_of_its_request(page: Page, server: Server) -> None:
+    for path in ("secret/data/config", "secret/data/team/app", "secret/data/destroy/app"):
+        write(server, path, data={"k": "v"})
+    write(server, "plain/team/app", k="v")
+    rules = {
+        "secret/data/config": ["read"],
+        "secret/data/destroy/app": ["read"],
+        "secret/metadata/team/*": ["list"],
+        "plain/team/*": ["list"],
+        "plain/closed": ["list"],
+        "plain/closed/": ["deny"],
+        "sys/audit": ["read"],
+        "auth/token/accessors": ["list", "sudo"],
+    }
+    token = token_with(server, "checked", rules)
+    sign_in(page, server, "me", token)
+    no_sudo = "No accessTo read this path, you also need the capability sudo."
+    for typed, rows, request, status in (
+        ("secret/config", {"secret/data/config": "read", "secret/metadata/config": "No access"}, "", 200),
+        (
+            "secret/team",
+            {"secret/data/team": "No access", "secret/metadata/team": "list"},
+            "secret/metadata/team?list=true",
+            200,
+        ),
+        (
+            "secret/destroy/app",
+            {"secret/destroy/app": "No access", "secret/data/destroy/app": "read"},
+            "secret/data/destroy/app",
+            200,
+        ),
+        ("plain/team", {"plain/team": "list"}, "plain/team?list=true", 200),
+        ("plain/closed", {"plain/closed": "No access"}, "plain/closed?list=true", 403),
+        ("sys/audit", {"sys/audit": no_sudo}, "", 403),
+        ("auth/token/accessors", {"auth/token/accessors": "listsudo"}, "auth/token/accessors?list=true", 200),
+        ("sys/seal-status", {"sys/seal-status": "read"}, "", 200),
+        ("nowhere/app", {"nowhere/app": "No access"}, "", 403),
+    ):
+        page.get_by_label("Path").fill(typed)
+        press(page, "Check")
+        expect(page.locator("tbody tr")).to_have_text([path + answer for path, answer in rows.items()])
+        assert server.get(request or next(iter(rows)), token=token).status == status, typed
 
 
 @pytest.mark.gate
@@ -254,7 +367,22 @@ def test_every_page_fits_the_screen_and_is_legible(browser: Browser, server: Ser
                 press(page, "Show password")
             if name == "editor":
                 press(page, "Show and edit")
+            if name == "me":
+                page.get_by_label("Path").fill("secret/billing")
+                press(page, "Check")
+                expect(page.get_by_role("table")).to_be_visible()
             check(name)
+            if name == "editor":
+                page.get_by_role("group", name="connection").get_by_role("button", name="Remove").click()
+                set_value(page, "password", "two\r\nlines")
+                write(server, "secret/data/billing/database", data=dict.fromkeys(data, "their\r\nvalue"))
+                press(page, "Save")
+                press(page, "Show password")
+                check("conflict")
+                write(server, "secret/data/billing/database", data=data)
+                page.once("dialog", lambda dialog: dialog.accept())
+                press(page, "Cancel")
+                expect(page.get_by_role("link", name="Edit")).to_be_visible()
         press(page, "Share")
         press(page, "Create token")
         expect(page.get_by_role("button", name="Done")).to_be_visible()

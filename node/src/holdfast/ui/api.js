@@ -8,6 +8,13 @@ import * as session from "./session.js";
 
 let clockDifference = 0;
 
+/** Plain words for errors whose texts the server shares with OpenBao. */
+const PLAIN_ERRORS = Object.entries({
+  "active cluster node not found": "The cluster has no leader. Try again, or ask an operator to run the playbook status.",
+  "Vault is sealed": "This server is sealed. Try again once it is unsealed, which key holders can do in a new tab.",
+  "check-and-set parameter required": "This secret has cas_required, so only a token that may read it can replace it here.",
+});
+
 /** Return the time on the server's clock in milliseconds. It can be two seconds behind. */
 export function serverTime() {
   return Date.now() + clockDifference;
@@ -24,6 +31,8 @@ export class ApiError extends Error {
     super(message);
     this.status = status;
     this.body = body;
+    /** The capability and the path that a refused read needs. */
+    this.needs = "";
   }
 }
 
@@ -65,9 +74,8 @@ function url(path) {
  */
 function reason(status, body) {
   const text = (body?.errors ?? []).join(" ").replace(/\d+ errors? occurred:|\t\* /g, "").replace(/\s+/g, " ").trim();
-  if (text.includes("active cluster node not found")) {
-    return "The cluster has no leader. Try again, or ask an operator to run the playbook status.";
-  }
+  const plain = PLAIN_ERRORS.find(([original]) => text.includes(original));
+  if (plain) return plain[1];
   return text ? text[0].toUpperCase() + text.slice(1) : `The server responded with status ${status}.`;
 }
 
@@ -110,7 +118,9 @@ export async function request(method, path, { body, token = session.current()?.t
     throw new ApiError(0, `The response (status ${response.status}) is not from holdfast. Check the proxy in front of the server.`);
   }
   if (!response.ok) {
-    throw new ApiError(response.status, reason(response.status, parsed), parsed);
+    const error = new ApiError(response.status, reason(response.status, parsed), parsed);
+    if (method === "GET") error.needs = `${query?.list ? "list" : "read"} on ${path}`;
+    throw error;
   }
   return parsed;
 }
@@ -154,6 +164,14 @@ export function hasStatus(error, ...statuses) {
 }
 
 /**
+ * Return true if a write that has failed with `error` may have been carried out, or may still be.
+ * @param {unknown} error
+ */
+export function mayHaveArrived(error) {
+  return error instanceof ApiError && (error.status === 0 || (error.status >= 500 && error.status !== 507));
+}
+
+/**
  * Return the result of a request, or null if it fails with one of these statuses.
  * @template T
  * @param {Promise<T>} pending
@@ -178,13 +196,24 @@ export async function accepts(token) {
 }
 
 /**
- * Return a function that tells if the token has a capability on one of `paths`. If the token may not ask, it always says yes.
+ * Return a function that tells if the token has a capability on one of `paths`. If the token may not ask, it returns `unknown`.
  * @param {string[]} paths
- * @returns {Promise<(path: string, capability: string) => boolean>}
+ * @returns {Promise<(path: string, capability: string, unknown?: boolean) => boolean>}
  */
 export async function permissions(paths) {
   const found = await orNull(request("POST", "sys/capabilities-self", { body: { paths } }), 403);
-  return (path, capability) => !found || ["root", capability].some((name) => found.data[path]?.includes(name));
+  return (path, capability, unknown = true) => (found ? ["root", capability].some((name) => found.data[path]?.includes(name)) : unknown);
+}
+
+/** Return the response of sys/seal-status. */
+export function sealStatus() {
+  return request("GET", "sys/seal-status", { token: "", timeout: 20 });
+}
+
+/** Return true if this server says that it is sealed, or has been removed from its cluster. */
+export async function isOutOfService() {
+  const seal = await sealStatus().catch(() => null);
+  return Boolean(seal?.sealed || seal?.removed_from_cluster);
 }
 
 /** Return true if this server knows the leader, or is not part of a cluster. */

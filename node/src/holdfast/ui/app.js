@@ -13,7 +13,7 @@ import { secretsPage } from "./pages/folders.js";
 import { mePage } from "./pages/me.js";
 import { unwrapPage } from "./pages/share.js";
 import { signInPage } from "./pages/sign-in.js";
-import { unsealPage } from "./pages/unseal.js";
+import { removedPage, unsealPage } from "./pages/unseal.js";
 import * as session from "./session.js";
 import { announce, heading, notice, tabs } from "./widgets.js";
 
@@ -106,18 +106,21 @@ async function show() {
   visit.abort();
   visit = new AbortController();
   const current = route(visit.signal);
-  let page, sealed = false;
+  let page, inService = true;
   main.ariaBusy = "true";
+  // The old page stays until the new one has loaded. It must not repeat an action, or take input that would be lost.
+  for (const control of main.querySelectorAll("form, button")) control.toggleAttribute("inert", true);
   try {
-    const seal = await api.request("GET", "sys/seal-status", { token: "", timeout: 20 });
-    sealed = seal.sealed;
-    page = sealed ? unsealPage(seal, current.left) : await content(current);
+    const seal = await api.sealStatus();
+    inService = !seal.sealed && !seal.removed_from_cluster;
+    if (inService) page = await content(current);
+    else page = seal.removed_from_cluster ? removedPage() : unsealPage(seal, current.left);
   } catch (error) {
     const again = h("button", { type: "button", click: () => go() }, "Try again");
     page = [heading("This page cannot be shown", again), notice("problem", /** @type {Error} */ (error).message)];
   }
   if (current.left.aborted) return;
-  drawHeader(current.page, !sealed);
+  drawHeader(current.page, inService);
   fill(main, message, page);
   message = null;
   main.ariaBusy = null;

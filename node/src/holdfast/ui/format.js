@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Numbers and times as people read them.
+// Numbers, times and names as people read them.
 
 /** @type {[string, number][]} */
 const UNITS = [["day", 86400], ["hour", 3600], ["minute", 60], ["second", 1]];
@@ -14,12 +14,26 @@ export function count(number, noun) {
 }
 
 /**
- * Return a length of time, such as "90 minutes" or "3 hours". It is rounded down.
+ * Return a length of time to the second, such as "90 minutes" or "2 days 23 hours".
  * @param {number} seconds
  */
 export function duration(seconds) {
-  const [unit, size] = UNITS.find(([, size]) => seconds >= 2 * size) ?? ["second", 1];
-  return count(Math.max(0, Math.floor(seconds / size)), unit);
+  let rest = Math.max(0, Math.floor(seconds));
+  const parts = [];
+  for (const [unit, size] of UNITS) {
+    if (rest < (parts.length ? size : 2 * size)) continue;
+    parts.push(count(Math.floor(rest / size), unit));
+    rest %= size;
+  }
+  return parts.join(" ") || count(rest, "second");
+}
+
+/**
+ * Return the age of something. From two minutes on, it leaves out the seconds.
+ * @param {number} seconds
+ */
+export function age(seconds) {
+  return duration(seconds < 120 ? seconds : seconds - (seconds % 60));
 }
 
 /**
@@ -27,7 +41,16 @@ export function duration(seconds) {
  * @param {number} seconds
  */
 export function ago(seconds) {
-  return seconds < 2 ? "Just now" : `${duration(seconds)} ago`;
+  return seconds < 2 ? "Just now" : `${age(seconds)} ago`;
+}
+
+/**
+ * Return a name or a path with a mark for all white space, except a single space between words.
+ * @param {string} name
+ */
+export function visible(name) {
+  const spaces = name.replace(/(?<=^|\/) +| +(?=$|\/)| {2,}/g, (run) => "␣".repeat(run.length));
+  return spaces.replace(/[^\S ]|\u200b/g, (other) => `\\u${other.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 /**

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The rules that turn the cluster's state into findings. No I/O.
 
-import { duration, size } from "./format.js";
+import { age, size } from "./format.js";
 
 /**
  * @typedef {object} Member A server in autopilot's state.
@@ -64,8 +64,8 @@ export function findings({ hasLeader, autopilot, upgrade, snapshotAge, snapshotI
       "upgrade -e holdfast_finish_upgrade=true");
   }
   if (snapshotAge !== null && snapshotAge > (snapshotInterval ? OVERDUE_INTERVALS * snapshotInterval : MAX_SNAPSHOT_AGE_S)) {
-    const age = snapshotAge === Infinity ? "The cluster has no record of a snapshot." : `The last snapshot is ${duration(snapshotAge)} old.`;
-    add("warning", `${age} Save one:`, "snapshot");
+    const text = snapshotAge === Infinity ? "The cluster has no record of a snapshot." : `The last snapshot is ${age(snapshotAge)} old.`;
+    add("warning", `${text} Save one:`, "snapshot");
   }
   if (disk && disk.free < 2 * disk.used + SPARE_BYTES) {
     add("warning", `This server's disk has only ${size(disk.free)} free. Make room, and check the other hosts:`, "status");

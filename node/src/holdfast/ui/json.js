@@ -19,6 +19,20 @@ export function parse(text) {
 }
 
 /**
+ * Return true if two values are the same JSON, in any order of their keys.
+ * @param {unknown} one
+ * @param {unknown} other
+ */
+export function equal(one, other) {
+  /** @type {(name: string, value: any) => unknown} */
+  const sortKeys = (_, value) => {
+    const hasKeys = value && typeof value === "object" && !Array.isArray(value) && !exact.isRawJSON(value);
+    return hasKeys ? Object.fromEntries(Object.keys(value).sort().map((key) => [key, value[key]])) : value;
+  };
+  return JSON.stringify(one, sortKeys) === JSON.stringify(other, sortKeys);
+}
+
+/**
  * Return a value as people read and copy it: a string as it is, and anything else as JSON.
  * @param {unknown} value
  */

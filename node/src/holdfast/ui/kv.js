@@ -2,6 +2,7 @@
 // Secrets in KV mounts of both versions and in the cubbyhole.
 
 import * as api from "./api.js";
+import { equal } from "./json.js";
 
 /** @typedef {{version: number, created_time: string, deletion_time: string, destroyed: boolean}} Version */
 /** @typedef {{data: Record<string, unknown> | null, metadata: Version | null}} Stored `data` is null for a deleted version. */
@@ -11,12 +12,10 @@ export const TYPES = ["kv", "generic", "cubbyhole"];
 // A token is 24 random letters and digits, or a much longer text in base64. Both have capitals.
 const TOKEN = /(^|\/)(hv)?[sbr]\.(?=[\w-]*[A-Z])([A-Za-z0-9]{24}(?![\w-])|[\w-]{55,})/;
 
-/** The stored secret is not the one that the user began with. `found` is null if there is none, and undefined if it cannot be read. */
+/** The stored secret is not the one that the user began with. */
 export class Conflict extends Error {
-  /** @param {Stored | null | undefined} found */
-  constructor(found) {
+  constructor() {
     super("Somebody has changed this secret since you opened it. Reload the page to see it.");
-    this.found = found;
   }
 }
 
@@ -37,11 +36,13 @@ export function refuseToken(path) {
 }
 
 /**
- * Return a text that is equal for two reads of an unchanged secret.
- * @param {Stored | null} stored
+ * Return true if two reads have found the same secret, or both none (null), or were both refused (undefined).
+ * @param {Stored | null | undefined} one
+ * @param {Stored | null | undefined} other
  */
-function state(stored) {
-  return JSON.stringify([stored?.data, stored?.metadata?.version]);
+export function isSame(one, other) {
+  if (!one || !other) return one === other;
+  return one.metadata?.version === other.metadata?.version && equal(one.data, other.data);
 }
 
 /** A secret, or a folder if `name` is empty or ends in a slash. */
@@ -70,6 +71,14 @@ export class Place {
     if (!mount) throw new Error(`No mount has the path ${path}, or your policies give you no access to it.`);
     if (!TYPES.includes(mounts[mount].type)) throw new Error(`${mount} is not a mount for secrets.`);
     return new Place(mount, path.slice(mount.length), mounts[mount].options?.version === "2");
+  }
+
+  /** Refuse to go on if the mount has changed since the page was loaded, because the API paths then name something else. */
+  async checkMount() {
+    const now = await Place.of(this.path);
+    if (now.mount === this.mount && now.versioned === this.versioned) return;
+    throw new Error(`The mount has changed since you opened this page: ${now.mount} is now KV version ${now.versioned ? 2 : 1}. ` +
+      "Copy any changes that you want to keep, and reload the page.");
   }
 
   /** @param {string} name */
@@ -131,23 +140,14 @@ export class Place {
   }
 
   /**
-   * Store `data` if the secret is still `before`, and throw Conflict otherwise. If `before` is undefined, store it in any case.
-   *
-   * Check-and-set does not notice a deletion, and only KV version 2 has it, so the secret is read first.
+   * Store `data`. In KV version 2, throw Conflict if `cas` is given and is not the newest version.
    * @param {Record<string, unknown>} data
-   * @param {Stored | null | undefined} before
+   * @param {number | undefined} cas
    */
-  async write(data, before) {
-    if (before !== undefined) {
-      const found = await this.readIfAllowed();
-      const differs = found === undefined ? !this.versioned : state(found) !== state(before);
-      if (differs && JSON.stringify(found?.data) === JSON.stringify(data)) return; // An earlier attempt has succeeded after all.
-      if (differs) throw new Conflict(found);
-    }
-    const options = before === undefined ? {} : { cas: before?.metadata?.version ?? 0 };
-    await api.request("POST", this.at("data"), { body: this.versioned ? { data, options } : data }).catch(async (error) => {
+  async write(data, cas) {
+    await api.request("POST", this.at("data"), { body: this.versioned ? { data, options: { cas } } : data }).catch((error) => {
       const lostRace = api.hasStatus(error, 400) && /check-and-set parameter did not match/i.test(error.message);
-      throw lostRace ? new Conflict(await this.readIfAllowed()) : error;
+      throw lostRace ? new Conflict() : error;
     });
   }
 
@@ -156,8 +156,9 @@ export class Place {
    * @param {Stored} before
    */
   async delete(before) {
-    const found = await this.read();
-    if (state(found) !== state(before)) throw new Conflict(found);
+    const found = await this.read().finally(() => this.checkMount());
+    if (!found?.data) return; // It is deleted already, perhaps by an attempt whose response was lost.
+    if (!isSame(found, before)) throw new Conflict();
     await api.request("DELETE", this.at("data"));
   }
 
@@ -178,10 +179,10 @@ export class Place {
   async wrap(shown, older, wrapFor) {
     const version = shown.metadata?.version;
     const check = async () => {
-      const found = await this.read(older ? version : undefined);
+      const found = await this.read(older ? version : undefined).finally(() => this.checkMount());
       // The server would wrap its response about a deleted version too.
       if (!found?.data) throw new Error("This secret has been deleted since you opened it.");
-      if (state(found) !== state(shown)) throw new Conflict(found);
+      if (!isSame(found, shown)) throw new Conflict();
     };
     await check();
     const query = version ? { version: String(version) } : undefined;

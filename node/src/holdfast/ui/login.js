@@ -46,9 +46,8 @@ function post(mount, path, body) {
  * @param {string} password
  */
 export async function withPassword(mount, username, password) {
-  const { auth } = await post(mount, `login/${username}`, { password }).catch((error) => {
-    throw api.hasStatus(error, 403, 404) && !USERNAME.test(username) ? new Error("Invalid username or password") : error;
-  });
+  if (!USERNAME.test(username)) throw new Error("Invalid username or password");
+  const { auth } = await post(mount, `login/${username}`, { password });
   await begin(auth.client_token, true);
 }
 

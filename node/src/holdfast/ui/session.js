@@ -15,6 +15,16 @@ export function begin(session) {
   sessionStorage.setItem(KEY, JSON.stringify(session));
 }
 
+/**
+ * Record when a token now expires, unless the user has signed out in the meantime.
+ * @param {string} token
+ * @param {string | null} expires
+ */
+export function setExpiry(token, expires) {
+  const session = current();
+  if (session?.token === token) begin({ ...session, expires });
+}
+
 export function end() {
   sessionStorage.removeItem(KEY);
 }

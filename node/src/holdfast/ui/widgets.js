@@ -3,6 +3,7 @@
 
 import { accepts, hasStatus } from "./api.js";
 import { fill, h } from "./dom.js";
+import { visible } from "./format.js";
 import { asText } from "./json.js";
 import * as session from "./session.js";
 
@@ -94,6 +95,14 @@ export function form(action, ...content) {
 }
 
 /**
+ * Remove the error that a form shows.
+ * @param {HTMLFormElement} element
+ */
+export function clearErrors(element) {
+  element.lastElementChild?.replaceChildren();
+}
+
+/**
  * Create a button that sends requests. Its error appears in `errors`.
  * @param {string} label
  * @param {Element} errors
@@ -163,23 +172,34 @@ export function playbook(name) {
 }
 
 /**
- * Show the keys of a secret. A value is not in the page until the user asks for it.
+ * Show a key and its value as a row of a list of pairs. The value is not in the page until the user asks for it.
+ * @param {string} name
+ * @param {unknown} value It is undefined for a key that has been removed.
+ * @param {{note?: string, button?: Node}} [extras]
+ */
+export function hiddenValue(name, value, { note, button } = {}) {
+  const term = h("dt", {}, visible(name), note && h("small", {}, note));
+  if (value === "" || value === undefined) {
+    return h("div", {}, term, h("dd", {}, h("span", { class: "hint" }, value === "" ? "Empty" : "Removed"), button));
+  }
+  const shown = h("code", { class: "value" });
+  /** @type {HTMLButtonElement} */
+  const toggle = h("button", { type: "button", click: () => show(toggle.textContent === "Show") });
+  const show = (/** @type {boolean} */ revealed) => {
+    shown.textContent = revealed ? asText(value) : HIDDEN;
+    toggle.textContent = revealed ? "Hide" : "Show";
+    toggle.ariaLabel = `${toggle.textContent} ${name}`;
+  };
+  show(false);
+  return h("div", {}, term, h("dd", {}, shown, h("span", { class: "buttons" }, toggle, copyButton(name, asText(value)), button)));
+}
+
+/**
+ * Show the keys of a secret.
  * @param {Record<string, unknown>} data
  */
 export function hiddenValues(data) {
-  const rows = Object.entries(data).map(([name, value]) => {
-    if (value === "") return h("div", {}, h("dt", {}, name), h("dd", { class: "hint" }, "Empty"));
-    const shown = h("code", { class: "value" });
-    /** @type {HTMLButtonElement} */
-    const toggle = h("button", { type: "button", click: () => show(toggle.textContent === "Show") });
-    const show = (/** @type {boolean} */ visible) => {
-      shown.textContent = visible ? asText(value) : HIDDEN;
-      toggle.textContent = visible ? "Hide" : "Show";
-      toggle.ariaLabel = `${toggle.textContent} ${name}`;
-    };
-    show(false);
-    return h("div", {}, h("dt", {}, name), h("dd", {}, shown, h("span", { class: "buttons" }, toggle, copyButton(name, asText(value)))));
-  });
+  const rows = Object.entries(data).map(([name, value]) => hiddenValue(name, value));
   return rows.length ? h("dl", { class: "card pairs" }, rows) : empty("This secret has no keys.");
 }
 
@@ -224,7 +244,7 @@ export function links(entries, whenEmpty) {
     const found = entries.filter(({ name }) => name.toLowerCase().includes(filter.value.trim().toLowerCase()));
     first = wanted < found.length ? wanted : 0;
     const items = found.slice(first, first + SHOWN_LINKS).map(({ name, href, kind, note }) =>
-      h("li", {}, h("a", { href, class: kind }, h("span", {}, name), note && h("small", {}, note))));
+      h("li", {}, h("a", { href, class: kind }, h("span", {}, visible(name)), note && h("small", {}, note))));
     fill(list, items, !found.length && h("li", { class: "empty" }, "No name matches the filter."));
     const [from, to, all] = [first + 1, first + items.length, found.length].map((number) => number.toLocaleString("en"));
     range.textContent = `${from} to ${to} of ${all}`;
@@ -262,7 +282,7 @@ export function empty(...content) {
  * @param {...Content} buttons
  */
 export function heading(title, ...buttons) {
-  const parts = title.split(/(?<=\/)/).flatMap((part) => [part, h("wbr")]); // A long path wraps after a slash.
+  const parts = visible(title).split(/(?<=\/)/).flatMap((part) => [part, h("wbr")]); // A long path wraps after a slash.
   return h("div", { class: "heading" }, h("h1", {}, parts), h("div", { class: "buttons" }, ...buttons));
 }
 

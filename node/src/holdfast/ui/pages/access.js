@@ -135,7 +135,7 @@ export async function accessPage({ path }) {
   const section = SECTIONS.find((one) => one.key === key) ?? SECTIONS[0];
   const content = await section.content(rest.join("/")).catch((error) => {
     if (!api.hasStatus(error, 403, 404)) throw error;
-    return empty(error.status === 403 ? "Your policies do not allow you to see this." : "This does not exist.");
+    return empty(error.status === 403 ? `Your policies do not allow you to see this. That needs the capability ${error.needs}.` : "This does not exist.");
   });
   return [
     heading("Access"),

@@ -16,6 +16,7 @@ const PATHS = ["sys/storage/raft/autopilot/state", "sys/storage/raft/upgrade", "
 /** Read the cluster's state. Also return the paths that the token may not read, and the errors of the others. */
 async function observe() {
   const hasLeader = await api.hasLeader();
+  if (!hasLeader && (await api.isOutOfService())) throw new api.ApiError(503, "This server is sealed, or has been removed.");
   /** @type {{denied: string[], errors: string[]}} */
   const { denied, errors } = { denied: [], errors: [] };
   const optional = (/** @type {string} */ path) => api.request("GET", path, { timeout: 10 }).catch((error) => {
@@ -109,7 +110,7 @@ export async function clusterPage({ left }) {
     try {
       if (!document.hidden) await draw();
     } catch (error) {
-      if (api.hasStatus(error, 403, 503) && !left.aborted) return go(); // The session has ended, or the server is sealed.
+      if (api.hasStatus(error, 403, 503) && !left.aborted) return go(); // The session has ended, or the server is out of service.
       showNotices(notice("problem", h("p", {}, /** @type {Error} */ (error).message), playbook("status")));
       fill(details);
     }

@@ -3,14 +3,19 @@
 
 import { hasStatus } from "../api.js";
 import { fill, h } from "../dom.js";
-import { Conflict, Place, refuseToken } from "../kv.js";
-import { merge } from "../merge.js";
+import { Draft } from "../draft.js";
+import { visible } from "../format.js";
+import { Place, refuseToken } from "../kv.js";
+import { valueOf } from "../merge.js";
 import { go, guardChanges, href } from "../navigation.js";
-import { VERBATIM, actionButton, announce, field, form, heading, notice, submit } from "../widgets.js";
+import { VERBATIM, actionButton, announce, clearErrors, field, form, heading, hiddenValue, notice, submit } from "../widgets.js";
 import { breadcrumbs } from "./breadcrumbs.js";
-import { Rows } from "./key-rows.js";
+import { Rows, formOf } from "./key-rows.js";
 
+/** @import {Question} from "../draft.js" */
 /** @import {Stored} from "../kv.js" */
+
+const MAY_HAVE_ARRIVED = "This save may have arrived. Save again to be sure that the secret is what this page shows. ";
 
 /**
  * Return the place of a new secret.
@@ -32,7 +37,7 @@ function named(folder, typed) {
 function pathHint(folder, typed) {
   const name = typed.trim().replace(/^\/+/, "");
   const repeats = name.startsWith(folder.mount) ? ` The name is added to ${folder.path}, so you may want to leave that out.` : "";
-  return name && `The path will be ${folder.path}${name}.${repeats}`;
+  return name && `The path will be ${visible(folder.path + name)}.${repeats}`;
 }
 
 /**
@@ -94,65 +99,84 @@ export async function editPage({ path, query, left }) {
     fill(conflict); // Its button would replace the secret of the earlier name.
     fill(fullPath, pathHint(place, name.value));
   });
-  const base = version ? null : before?.data; // Without it, a save replaces the whole secret.
-  let saved = rows.fingerprint();
-  if (!left.aborted) guardChanges(() => rows.fingerprint() !== saved);
+  const saveButton = submit("Save");
+  const draft = new Draft(before, version ? null : before?.data ?? null);
+  const initial = rows.fingerprint();
+  const hasChanges = () => rows.fingerprint() !== initial || draft.unconfirmed.length > 0;
+  if (!left.aborted) guardChanges(hasChanges);
 
-  /** @type {(text: import("../dom.js").Content, label: string, again: () => Promise<void>) => void} */
-  const ask = (text, label, again) => {
+  /** @param {...import("../dom.js").Content} content */
+  const tell = (...content) => {
     if (left.aborted) throw new Error("The editor is closed.");
-    fill(conflict, notice("problem", h("p", {}, "Your changes are not saved. ", text), actionButton(label, conflict, again)));
+    fill(conflict, ...content);
     conflict.focus();
     conflict.scrollIntoView({ block: "nearest" });
   };
 
-  /**
-   * Store the rows, or ask the user about a conflict. Return true if they are stored.
-   * @param {Place} secret
-   * @param {Stored | null | undefined} expected
-   * @param {string[]} overruled The keys whose values in `expected` the user has agreed to replace.
-   * @returns {Promise<boolean>}
-   */
-  const store = async (secret, expected, overruled) => {
-    const mine = rows.data();
-    const { data, conflicts } = base && expected?.data ? merge(base, mine, expected.data) : { data: mine, conflicts: [] };
-    if (conflicts.some((key) => !overruled.includes(key))) {
-      ask(`Somebody has changed this secret since you opened it. You both changed: ${conflicts.join(", ")}. ` +
-        "Saving yours replaces their changes to those keys, and keeps the others.", "Save mine anyway", () => save(secret, expected, conflicts));
-      return false;
-    }
-    if (!Object.keys(data).length) throw new Error("Somebody has removed the other keys, and a secret needs at least one.");
-    try {
-      await secret.write(data, expected);
-      return true;
-    } catch (error) {
-      if (!(error instanceof Conflict)) throw error;
-      const { found } = error;
-      if (base && found?.data) return store(secret, found, []);
-      const label = found === undefined || found?.data ? "Replace the whole secret" : "Save mine anyway";
-      ask(await replacementText(secret, before, found), label, () => save(secret, found));
-      return false;
-    }
+  /** @type {(secret: Place, question: Question) => Promise<void>} */
+  const askAboutSecret = async (secret, question) => {
+    const { found } = question;
+    const label = found === undefined || found?.data ? "Replace the whole secret" : "Save mine anyway";
+    const text = h("p", {}, "Your changes are not saved. ", await replacementText(secret, before, found));
+    tell(notice("problem", text, actionButton(label, conflict, () => save(secret, question))));
   };
 
-  /** @type {(secret: Place, expected: Stored | null | undefined, overruled?: string[]) => Promise<void>} */
-  const save = async (secret, expected, overruled = []) => {
+  /** @type {(secret: Place, question: Question) => void} */
+  const askAboutKeys = (secret, question) => {
+    const { found, conflicts } = question;
+    const theirs = found?.data ?? {};
+    if (!conflicts.length) return tell(notice("warning", "Their values are now on this page. Save to store your other changes."));
+    const choices = conflicts.map((key) => {
+      const value = valueOf(theirs, key);
+      const click = (/** @type {UIEvent} */ event) => {
+        if (event.detail > 1) return; // The next key's button has moved under the pointer.
+        rows.set(key, value);
+        draft.accept(key, theirs);
+        askAboutKeys(secret, { found, conflicts: conflicts.filter((other) => other !== key) });
+      };
+      const button = h("button", { type: "button", "aria-label": `Keep theirs for ${key}`, click }, "Keep theirs");
+      return hiddenValue(key, value, { note: formOf(value), button });
+    });
+    tell(notice("problem",
+      h("p", {}, "Your changes are not saved. Somebody has changed this secret since you opened it. ",
+        `You both changed: ${conflicts.join(", ")}. These are their values. Saving yours replaces them, and keeps their other changes.`),
+      h("dl", { class: "card pairs" }, choices),
+      actionButton("Save mine anyway", conflict, () => save(secret, question))));
+  };
+
+  /** @type {(secret: Place, consent?: Question) => Promise<void>} */
+  const save = async (secret, consent) => {
+    if (fields.disabled) return; // The other button has begun a save.
     fill(conflict);
+    clearErrors(editor);
+    const mine = rows.data();
+    const attempts = draft.unconfirmed.length;
     fields.disabled = true; // Anything typed from now on would not be saved.
     try {
-      if (!(await store(secret, expected, overruled))) return;
+      const question = await draft.save(secret, mine, consent);
+      if (question) {
+        await (question.conflicts.length ? askAboutKeys : askAboutSecret)(secret, question);
+        fields.disabled = false;
+        return;
+      }
     } catch (error) {
-      if (left.aborted) announce(`${secret.path} ${hasStatus(error, 0) ? "may not have been" : "was not"} saved`);
-      if (hasStatus(error, 403)) error.message = `You may not write ${secret.path}. Your changes are not saved.`;
-      throw error;
-    } finally {
       fields.disabled = false;
+      if (left.aborted) announce(`${secret.path} ${draft.unconfirmed.length ? "may not have been" : "was not"} saved`);
+      if (hasStatus(error, 403)) error.message = `You may not write ${secret.path}. Your changes are not saved.`;
+      if (draft.unconfirmed.length > attempts) throw new Error(MAY_HAVE_ARRIVED + /** @type {Error} */ (error).message);
+      throw error;
     }
-    saved = rows.fingerprint();
-    announce(left.aborted ? `${secret.path} is saved` : "Saved");
-    if (!left.aborted) go(href("secrets", secret.path));
+    if (left.aborted) return announce(`${secret.path} is saved`);
+    announce(draft.base && !hasChanges() ? "You have changed nothing" : "Saved");
+    saveButton.disabled = true;
+    guardChanges(() => false);
+    go(href("secrets", secret.path));
   };
 
+  const editor = form(() => save(place.isFolder ? named(place, name.value) : place),
+    fields,
+    conflict,
+    h("div", { class: "buttons" }, saveButton, h("a", { class: "button", href: href("secrets", place.path) }, "Cancel")));
   const warning = version > 0 && before?.data
     ? `Saving replaces all keys of the newest version: ${Object.keys(before.data).join(", ")}. ${await whatIsKept(place)}`
     : await overDeleted(place, before);
@@ -161,9 +185,6 @@ export async function editPage({ path, query, left }) {
     heading(place.isFolder ? `New secret in ${place.path}` : `${before ? "Edit" : "Create"} ${place.path}`),
     before?.metadata && h("p", { class: "hint" }, version > 0 && `These are the keys of version ${version}. `, "Saving creates a new version."),
     warning && notice("warning", warning),
-    form(() => save(place.isFolder ? named(place, name.value) : place, before),
-      fields,
-      conflict,
-      h("div", { class: "buttons" }, submit("Save"), h("a", { class: "button", href: href("secrets", place.path) }, "Cancel"))),
+    editor,
   ];
 }

@@ -4,10 +4,13 @@
 import * as api from "../api.js";
 import { fill, h } from "../dom.js";
 import { dateTime, duration } from "../format.js";
-import { Place } from "../kv.js";
+import { Place, refuseToken } from "../kv.js";
 import { go, repeat } from "../navigation.js";
 import * as session from "../session.js";
-import { VERBATIM, actionButton, announce, badge, copyButton, empty, facts, form, heading, table } from "../widgets.js";
+import { VERBATIM, actionButton, announce, badge, copyButton, empty, facts, form, heading, notice, table } from "../widgets.js";
+
+const NOT_RENEWED = "This token can no longer be renewed, for example because the policies of its user or role have changed. " +
+  "It is valid until it expires. Sign in again for a new one.";
 
 /** @param {string[]} names */
 function badges(names) {
@@ -27,24 +30,57 @@ async function groupNames(ids) {
 }
 
 /**
- * Return the API paths to check for a typed path. Policies name a KV version 2 secret by its data and metadata paths.
+ * Return the API paths to check for a typed path. The `optional` ones are shown only if they give some access.
+ *
+ * Policies name a KV version 2 secret by its data and metadata paths. A name such as "config" can also be an API path.
  * @param {string} path
  */
 async function pathsToCheck(path) {
   const place = await Place.of(path).catch(() => null);
-  const isApiPath = !place?.versioned || /^(data|metadata|delete|undelete|destroy|subkeys)\/|^config$/.test(place.name);
-  return isApiPath ? [path] : [place.at("data"), place.at("metadata")];
+  if (!place?.versioned) return { paths: [place?.path ?? path], optional: [] };
+  const ofSecret = [place.at("data"), place.at("metadata")];
+  if (/^(data|(detailed-)?metadata|delete|undelete|destroy|subkeys)\//.test(place.name)) return { paths: [path], optional: ofSecret };
+  return { paths: ofSecret, optional: /^(config|metadata)$/.test(place.name) ? [path] : [] };
+}
+
+/**
+ * Return the capabilities with which requests to an API path succeed, and those that lack sudo to do so.
+ * @param {string} path
+ */
+async function access(path) {
+  const folder = path.replace(/\/?$/, "/"); // The server checks a list request with a last slash.
+  const { data } = await api.request("POST", "sys/capabilities-self", { body: { paths: [path, folder] } });
+  if (data[path].includes("root")) return { allowed: ["root"], lackSudo: [] };
+  const help = await api.request("GET", path, { query: { help: "1" } });
+  const rule = (/** @type {string} */ name) => data[name === "list" || name === "scan" ? folder : path];
+  const granted = [...new Set([...data[path], ...data[folder]])].filter((name) => name !== "deny" && rule(name).includes(name));
+  const lackSudo = granted.filter((name) => help.needs_sudo?.includes(name === "create" ? "update" : name) && !rule(name).includes("sudo"));
+  const allowed = new Set([...granted.filter((name) => !lackSudo.includes(name)), ...(help.needs_no_policy ?? [])]);
+  if (allowed.size === 1) allowed.delete("sudo"); // Alone, it allows no request.
+  return { allowed: [...allowed].sort(), lackSudo };
+}
+
+/** @param {Awaited<ReturnType<typeof access>>} found */
+function accessCell({ allowed, lackSudo }) {
+  if (allowed.includes("root")) return badge("good", "Everything");
+  return [
+    allowed.length ? badges(allowed) : badge("problem", "No access"),
+    lackSudo.length > 0 && h("p", { class: "hint" }, `To ${lackSudo.join(" or ")} this path, you also need the capability sudo.`),
+  ];
 }
 
 function permissionForm() {
   const path = h("input", { required: true, "aria-label": "Path", placeholder: "A path, such as secret/app or sys/metrics", ...VERBATIM });
   const result = h("div", { class: "errors", "aria-live": "polite" });
   const check = async () => {
-    const paths = await pathsToCheck(path.value.trim().replace(/^\/+(v1\/)?/, ""));
-    const { data } = await api.request("POST", "sys/capabilities-self", { body: { paths } });
-    const shown = (/** @type {string[]} */ names) =>
-      names.includes("deny") ? badge("problem", "No access") : names.includes("root") ? badge("good", "Everything") : badges(names);
-    fill(result, table(["API path", "You may"], paths.map((one) => [h("code", {}, one), shown(data[one])])));
+    fill(result);
+    const typed = path.value.trim().replace(/^\/+(v1\/)?/, "");
+    refuseToken(typed);
+    if (!typed) throw new Error("Enter a path.");
+    const { paths, optional } = await pathsToCheck(typed);
+    const rows = await Promise.all([...paths, ...optional].map(async (one) => ({ one, found: await access(one) })));
+    const shown = rows.filter(({ one, found }) => paths.includes(one) || found.allowed.length);
+    fill(result, table(["API path", "You may"], shown.map(({ one, found }) => [h("code", {}, one), accessCell(found)])));
   };
   return form(check, h("div", { class: "inline" }, path, h("button", {}, "Check")), result);
 }
@@ -79,18 +115,30 @@ function afterSignOut(type, fromLogin) {
 /** @param {import("../navigation.js").Route} route */
 export async function mePage({ left }) {
   const { token, fromLogin } = /** @type {session.Session} */ (session.current());
-  const own = await api.orNull(api.read("auth/token/lookup-self"), 403);
+  const lookUp = async () => {
+    const found = await api.read("auth/token/lookup-self");
+    session.setExpiry(token, found.expire_time);
+    return found;
+  };
+  const own = await api.orNull(lookUp(), 403);
   const copy = copyButton("token", token, "Copy token");
   if (!own) return [heading("Me", copy), empty("Your token may not look itself up. The policy default allows that.")];
 
   const entity = own.entity_id ? await api.orNull(api.read(`identity/entity/id/${own.entity_id}`), 403, 404) : null;
   const errors = h("div", { class: "errors" });
   const renew = async () => {
-    const before = await api.read("auth/token/lookup-self");
-    const { auth, warnings } = await api.request("POST", "auth/token/renew-self");
+    const before = await lookUp();
+    session.setExpiry(token, null); // It is unknown if the response is lost.
+    const { auth, warnings } = await api.request("POST", "auth/token/renew-self", { body: { extend_only: true } }).catch((error) => {
+      throw api.hasStatus(error, 400) ? new Error(NOT_RENEWED) : error;
+    });
+    const after = await lookUp();
     // At the maximum TTL, the server reports success with a warning.
     if (warnings?.length && auth.lease_duration <= before.ttl + 1) {
       throw new Error("This token cannot be extended, because it has reached its maximum lifetime. Sign in again for a new one.");
+    }
+    if (after.expire_time === before.expire_time) {
+      return fill(errors, notice("neutral", "Your token is unchanged, because it has more time left than a renewal gives."));
     }
     announce(`Your token is valid for ${duration(auth.lease_duration)}`);
     go();

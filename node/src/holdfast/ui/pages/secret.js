@@ -3,7 +3,7 @@
 
 import * as api from "../api.js";
 import { h } from "../dom.js";
-import { dateTime } from "../format.js";
+import { dateTime, visible } from "../format.js";
 import { isDeleted } from "../kv.js";
 import { go, href } from "../navigation.js";
 import { actionButton, announce, badge, dialog, empty, form, heading, hiddenValues, notice, table } from "../widgets.js";
@@ -24,16 +24,21 @@ export function otherSpelling(place) {
 /**
  * @param {Place} place
  * @param {Stored} shown
+ * @param {Awaited<ReturnType<typeof api.permissions>>} may
  */
-function deleteDialog(place, shown) {
+function deleteDialog(place, shown, may) {
+  const path = place.at("undelete");
+  let undeleting = `Undeleting it needs the capability update on ${path}.`;
+  if (may(path, "update", false)) undeleting = "It can be undeleted.";
+  else if (!may(path, "update")) undeleting = `You may not undelete it: that needs the capability update on ${path}.`;
   const remove = async () => {
     await place.delete(shown);
     announce("Deleted");
     go(href("secrets", place.versioned ? place.path : place.folder));
   };
-  dialog(`Delete ${place.path}?`, (close) => form(remove,
+  dialog(`Delete ${visible(place.path)}?`, (close) => form(remove,
     h("p", {}, place.versioned
-      ? "Applications can then no longer read the newest version. It can be undeleted."
+      ? `Applications can then no longer read the newest version. ${undeleting}`
       : "This mount keeps no versions, so the secret cannot be brought back."),
     h("div", { class: "buttons" }, h("button", { type: "button", click: close }, "Cancel"), h("button", { class: "danger" }, "Delete"))));
 }
@@ -77,7 +82,7 @@ export async function secretPage(place, newest, wanted) {
   const errors = h("div", { class: "errors" });
   const undelete = (/** @type {number} */ version) => place.undelete(version).then(() => (announce("Undeleted"), go()));
   const buttons = data ? [
-    !older && may(place.at("data"), "delete") && h("button", { type: "button", click: () => deleteDialog(place, newest) }, "Delete"),
+    !older && may(place.at("data"), "delete") && h("button", { type: "button", click: () => deleteDialog(place, newest, may) }, "Delete"),
     h("button", { type: "button", click: () => shareDialog(place, { data, metadata: metadata ?? null }, older) }, "Share"),
     older ? edit("Restore this version", wanted) : edit("Edit"),
   ] : [

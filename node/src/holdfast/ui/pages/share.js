@@ -3,10 +3,11 @@
 
 import * as api from "../api.js";
 import { fill, h } from "../dom.js";
-import { dateTime } from "../format.js";
+import { dateTime, visible } from "../format.js";
 import { guardChanges, href, setAddress } from "../navigation.js";
 import { VERBATIM, copyable, dialog, field, form, heading, hiddenValues, notice, submit } from "../widgets.js";
 
+const NOT_VALID = "This token has expired, is mistyped, or was opened already. If not by you, tell the sender.";
 const LIFETIMES = { "10m": "10 minutes", "1h": "1 hour", "24h": "1 day", "168h": "7 days" };
 
 /**
@@ -16,7 +17,7 @@ const LIFETIMES = { "10m": "10 minutes", "1h": "1 hour", "24h": "1 day", "168h":
  * @param {boolean} older
  */
 export function shareDialog(place, shown, older) {
-  dialog(`Share ${place.path}`, (close) => {
+  dialog(`Share ${visible(place.path)}`, (close) => {
     const lifetime = h("select", {}, Object.entries(LIFETIMES).map(([value, text]) => h("option", { value, selected: value === "1h" }, text)));
     const wrap = async () => {
       const token = await place.wrap(shown, older, lifetime.value);
@@ -52,8 +53,10 @@ export function unwrapPage() {
   const open = async () => {
     const token = input.value.trim();
     const origin = await api.wrappedOrigin(token);
-    if (!origin) throw new Error("This token has expired, is mistyped, or was opened already. If not by you, tell the sender.");
-    const response = await api.request("POST", "sys/wrapping/unwrap", { token });
+    if (!origin) throw new Error(NOT_VALID);
+    const response = await api.request("POST", "sys/wrapping/unwrap", { token }).catch((error) => {
+      throw api.hasStatus(error, 400, 403) ? new Error(NOT_VALID) : error; // Somebody else was faster.
+    });
     guardChanges(() => page.isConnected);
     if (page.isConnected) setAddress(href("unwrap", "opened")); // The browser ignores a link to the address that it shows.
     page.className = "stack";

@@ -7,8 +7,32 @@ import * as login from "../login.js";
 import { go, href, repeat } from "../navigation.js";
 import { VERBATIM, field, form, notice, playbook, submit } from "../widgets.js";
 
-/** @param {HTMLInputElement} input */
-const mountOf = (input) => input.value.trim().replace(/^\/*(auth\/)?|\/+$/g, "");
+const REFRESH_MS = 3000;
+
+/**
+ * Return the mount path in a field. If there is none, show the field.
+ * @param {HTMLInputElement} input
+ */
+function mountOf(input) {
+  const mount = input.value.trim().replace(/^\/*(auth\/)?|\/+$/g, "");
+  if (mount) return mount;
+  input.closest("details")?.toggleAttribute("open", true);
+  input.focus();
+  throw new Error("Enter the mount path of the auth method.");
+}
+
+/**
+ * Create a form that signs in. If the server is out of service by then, the page that says so replaces it.
+ * @param {() => Promise<unknown>} action
+ * @param {...Node} content
+ */
+function signInForm(action, ...content) {
+  const run = () => action().catch(async (error) => {
+    if (!api.hasStatus(error, 503) || !(await api.isOutOfService())) throw error;
+    go();
+  });
+  return form(run, ...content);
+}
 
 /**
  * Create the field for an auth method's path. It suggests the mounts that the server lists.
@@ -16,7 +40,7 @@ const mountOf = (input) => input.value.trim().replace(/^\/*(auth\/)?|\/+$/g, "")
  * @param {string} usual
  */
 function mountField(listed, usual) {
-  const input = h("input", { value: listed[0] ?? usual, list: "mounts", required: true, ...VERBATIM });
+  const input = h("input", { value: listed[0] ?? usual, list: "mounts", ...VERBATIM });
   const suggestions = h("datalist", { id: "mounts" }, listed.map((value) => h("option", { value })));
   return { input, content: [field("Mount path", input), suggestions] };
 }
@@ -35,7 +59,7 @@ function providerForm(listed) {
   const role = h("input", { placeholder: "The default role", ...VERBATIM });
   const button = submit("Continue to your provider");
   button.dataset.focus = "";
-  return form(() => login.withProvider(mountOf(mount.input), role.value.trim()),
+  return signInForm(() => login.withProvider(mountOf(mount.input), role.value.trim()),
     options(listed, field("Role", role), ...mount.content), button);
 }
 
@@ -44,13 +68,13 @@ function passwordForm(listed) {
   const mount = mountField(listed, "userpass");
   const username = h("input", { required: true, "data-focus": true, ...VERBATIM, autocomplete: "username" });
   const password = h("input", { type: "password", required: true, autocomplete: "current-password" });
-  return form(() => login.withPassword(mountOf(mount.input), username.value.trim(), password.value).then(() => go()),
+  return signInForm(() => login.withPassword(mountOf(mount.input), username.value.trim(), password.value).then(() => go()),
     field("Username", username), field("Password", password), options(listed, ...mount.content), submit("Sign in"));
 }
 
 function tokenForm() {
   const token = h("input", { type: "password", required: true, "data-focus": true, ...VERBATIM });
-  return form(() => login.withToken(token.value.trim()).then(() => go()), field("Token", token), submit("Sign in"));
+  return signInForm(() => login.withToken(token.value.trim()).then(() => go()), field("Token", token), submit("Sign in"));
 }
 
 const METHODS = [
@@ -70,7 +94,10 @@ export async function signInPage(left) {
   });
   const noLeader = !(await api.hasLeader().catch(() => true)) &&
     notice("problem", h("p", {}, "The cluster has no leader, so nobody can sign in. An operator can find the cause:"), playbook("status"));
-  if (noLeader) repeat(3000, left, () => api.hasLeader().then((found) => (noLeader.hidden = found), () => {}));
+  repeat(REFRESH_MS, left, async () => {
+    if ((await api.isOutOfService()) && !left.aborted) go();
+    else if (noLeader) noLeader.hidden = await api.hasLeader().catch(() => false);
+  });
   const listed = (/** @type {string[]} */ types) =>
     types.flatMap((type) => Object.keys(mounts).filter((path) => mounts[path].type === type)).map((path) => path.slice(0, -1));
   const first = METHODS.find(({ types }) => listed(types).length) ?? METHODS[2];
