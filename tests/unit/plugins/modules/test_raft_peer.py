@@ -7,6 +7,7 @@ import typing as t
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides, symptoms
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer, raft_step_down
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -50,6 +51,19 @@ def test_a_voter_that_gets_no_log_does_not_count(
     ):
         run(lab.params(cluster, node_ids=["n2"], state="absent", wait_timeout=1))
     assert run(lab.params(cluster, node_ids=["n3"], state="absent"))["steps"] == ["remove n3"]
+
+
+def test_no_voter_is_demoted_if_the_quorum_would_need_one_that_gets_no_log(lab, monkeypatch):
+    monkeypatch.setattr(replication, "REPLICATION_TIMEOUT_S", 0.2)
+    cluster = lab.cluster("n1", "n2", "n3")
+    lab.nodes["n3"].stuck_at = cluster.index
+    with pytest.raises(ModuleFailed) as failure:
+        run(lab.params(cluster, node_ids=["n2"], role="non_voter", wait_timeout=1))
+    assert symptoms.of_result(failure.value.result) == [overrides.UNHEALTHY_VOTERS.symptom]
+    assert [member.voter for member in cluster.members.values()] == [True, True, True]
+    assert cluster.calls == []
+    lab.nodes["n3"].stuck_at = float("inf")
+    assert run(lab.params(cluster, node_ids=["n2"], role="non_voter"))["members"]["n2"] == "non_voter"
 
 
 def seal(node):

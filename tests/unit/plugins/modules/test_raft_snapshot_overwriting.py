@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides, symptoms
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import overwriting
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.saving import described
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
@@ -86,6 +87,17 @@ def test_an_unrecognised_file_is_moved_aside(lab, cluster, tmp_path, warnings, c
     assert len(warnings) == (1 if force else len(moved))
     assert any("overwrite_file was overridden" in warning for warning in warnings) is force
     assert all(str(file) in warnings[0] for file in moved)
+
+
+@pytest.mark.parametrize("lead", [-1, 1000])
+def test_another_clusters_snapshot_stays_in_place_whatever_its_index(lab, cluster, tmp_path, lead):
+    foreign = archive(record("core/cluster/local/info", b"elsewhere"), "other keys", cluster.index + lead)
+    path = tmp_path / "a.snap"
+    path.write_bytes(foreign)
+    with pytest.raises(ModuleFailed) as failure:
+        run_module(raft_snapshot.main, lab.params(cluster, path=str(path)))
+    assert symptoms.of_result(failure.value.result) == [overrides.OVERWRITE_FILE.symptom]
+    assert {file: file.read_bytes() for file in tmp_path.iterdir()} == {path: foreign}
 
 
 def test_the_file_stays_unless_a_snapshot_is_saved(lab, cluster, tmp_path, warnings):
