@@ -58,7 +58,9 @@ def _whole(word: str) -> dict[str, Any]:
             f"{name} is not valid JSON at {place}: {error.msg}. JSON allows no comments and no trailing commas"
         ) from None
     except ValueError:
-        found = None
+        raise click.ClickException(
+            f"{name} has NaN, Infinity or a number that is too large for JSON. Put that value in quotes"
+        ) from None
     if not isinstance(found, dict):
         raise click.ClickException(f"{name} holds no JSON object")
     return found

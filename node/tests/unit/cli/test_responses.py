@@ -35,12 +35,14 @@ def test_key_value_arguments_are_parsed(tmp_path: Path, monkeypatch: pytest.Monk
     ("@/nowhere/x", "cannot read /nowhere/x: No such file"),
     ("a=@{binary}", "is not text"),
     ("@{list}", "holds no JSON object"),
+    ("@{nan}", "NaN"),
 ])  # fmt: skip
 def test_invalid_key_value_arguments_are_refused(tmp_path: Path, word: str, reason: str) -> None:
     (tmp_path / "binary").write_bytes(b"\xff\xfe")
     (tmp_path / "list").write_text("[1]")
+    (tmp_path / "nan").write_text('{"a": NaN}')
     with pytest.raises(click.ClickException, match=reason):
-        pairs.parse([word.format(binary=tmp_path / "binary", list=tmp_path / "list")])
+        pairs.parse([word.format(binary=tmp_path / "binary", list=tmp_path / "list", nan=tmp_path / "nan")])
 
 
 def test_values_are_formatted_as_in_go() -> None:

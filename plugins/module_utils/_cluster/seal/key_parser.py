@@ -25,6 +25,8 @@ FINGERPRINT_LENGTH = 40  # characters; a note may name the PGP key of a key hold
 LABEL = r"\b(Unseal|Recovery)\s+Key\s+(\d+)\s*(?:\([^)]*\)\s*)?:"
 KEY_LABEL = re.compile(rf"{LABEL}(.*?)(?={LABEL}|$)", re.IGNORECASE | re.MULTILINE)
 UNEDITED_KEY = re.compile(r"\s*(?:Unseal|Recovery) Key \d+:\s*\S+\s*")
+COMMENT = re.compile(r"(?<!\S)#.*")
+TOKEN_VARIABLE = re.compile(r"\b(?:BAO|VAULT)_TOKEN=\S*")
 TOKEN_VALUE = r"[ \t\xa0\"'`]*([^\s\"'`]+)"
 # The first pattern that matches wins, so that a note cannot replace the line that the server printed.
 ROOT_TOKENS = (
@@ -132,14 +134,16 @@ def has_recovery_keys(content: bytes | None) -> bool:
 
 
 def token_in(content: bytes | None) -> str | None:
-    """Return the token from a `sys/init` or login response, or the only word of a plain file.
+    """Return the token from a `sys/init` or login response, from shell variables, or the only word of a plain file.
 
-    Return None if there is none.
+    Comments are skipped. Return None if there is no token, or more than one.
     """
     values = parsed(content)
     if values is None:
-        words = [word for word in _words(_text_of(content)) if word != "export"]
-        return words[0] if len(words) == 1 else None
+        text = COMMENT.sub("", _text_of(content))
+        assignments = "\n".join(TOKEN_VARIABLE.findall(text))
+        words = set(_words(assignments or text)) - {"export"}
+        return words.pop() if len(words) == 1 else None
     token = values.get("root_token") or (values.get("auth") or {}).get("client_token")
     return token if isinstance(token, str) else None
 

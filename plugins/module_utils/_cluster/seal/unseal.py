@@ -56,7 +56,10 @@ def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
     """Return as many distinct keys as the threshold of `node`. Raises KeyStoreError if there are too few."""
     distinct = list(dict.fromkeys(shares))
     if len(distinct) < node.threshold:
-        raise KeyStoreError(f"{node.url} needs {node.threshold} different unseal keys, {len(distinct)} were given")
+        raise KeyStoreError(
+            f"{node.url} needs {node.threshold} different unseal keys, {len(distinct)} were given. To give one at a "
+            "time, use raft_unseal with partial=true"
+        )
     return distinct[: node.threshold]
 
 

@@ -83,6 +83,7 @@ class Setup:
         for storage_name, name in STORAGE_ADDRESSES.items():
             if address := setup.raft.pop(storage_name, ""):
                 setup.settings[name] = setup.settings.get(name) or address
+        setup.raft.pop("autopilot", None)  # The servers ignore this block of Consul, and the role refuses it.
         setup._apply_variables(setup.settings, VARIABLES)
         setup._apply_variables(setup.raft, RAFT_VARIABLES)
         return setup

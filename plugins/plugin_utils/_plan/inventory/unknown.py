@@ -129,12 +129,14 @@ def _unknown_names(names: t.Iterable[str]) -> list[str]:
 
 
 def _key_errors(name: str, value: t.Any, tables: server_keys.Tables) -> t.Iterator[str]:
-    """Yield an error for each key that is one typing error away from a setting of the server."""
+    """Yield an error for each key that is one typing error away from a setting of the server, or is Consul's."""
     for path, table in tables.items():
         settings = table.split()
         for key in server_keys.keys_at(value, path):
             similar = [setting for setting in settings if _is_typo(key.lower(), setting)]
-            if similar and key.lower() not in settings:
+            if key.lower() == "autopilot" and table is server_keys.STORAGE:
+                yield f"{name} has the key {key}, which the servers ignore; use raft_autopilot or holdfast_config"
+            elif similar and key.lower() not in settings:
                 yield f"{name} has the unknown key {key}; did you mean {similar[0]}?"
 
 

@@ -49,6 +49,23 @@ def test_keys_and_token_are_parsed(content: bytes | None, shares: list[str], tok
     assert token_in(content) == token
 
 
+@pytest.mark.parametrize(
+    ("text", "token"),
+    [
+        ("# For the nightly job.\r\ns.token\r\n", "s.token"),
+        ("s.token  # expires in May\n#s.old\n", "s.token"),
+        ("my#token\n", "my#token"),
+        ("export VAULT_ADDR=https://a.test:8200\nexport VAULT_TOKEN='s.token'\n# VAULT_TOKEN=s.old\n", "s.token"),
+        ('BAO_TOKEN="s.token"\nVAULT_TOKEN=s.token\n', "s.token"),
+        ("BAO_TOKEN=s.token\nVAULT_TOKEN=s.other\n", None),
+        ("VAULT_ADDR=https://a.test:8200\nVAULT_TOKEN=\n", None),
+        ("#s.old\n", None),
+    ],
+)
+def test_a_token_file_may_have_comments_and_other_variables(text: str, token: str | None) -> None:
+    assert token_in(text.encode()) == token
+
+
 SHARES = [base64.b64encode(bytes([number]) * 33).decode() for number in (3, 250, 77)]
 OFF = "\x1b[0m"
 KEPT = {

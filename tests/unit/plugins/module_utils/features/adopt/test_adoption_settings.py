@@ -39,6 +39,14 @@ def test_the_variables_of_each_layout_change_nothing(any_host):
     assert any_host.files() == files
 
 
+def test_an_autopilot_block_is_left_out_because_it_has_no_effect(host):
+    host.edit(
+        f"{host.root}/etc/vault.d/vault.hcl", r'storage "raft" \{', 'storage "raft" {\nautopilot { min_quorum = 3 }'
+    )
+    assert "autopilot" not in host.options().get("storage_settings", {})
+    assert host.differences(host.options()) == []
+
+
 def test_standbys_that_answer_reads_are_a_difference_unless_the_inventory_keeps_them(tmp_path, monkeypatch):
     monkeypatch.setattr(old_hosts, "VERSION", "2.6.2")
     host = old_hosts.OldHost("openbao_package", tmp_path, monkeypatch)

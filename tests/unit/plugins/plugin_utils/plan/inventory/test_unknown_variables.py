@@ -116,6 +116,12 @@ def test_settings_of_other_products_are_accepted() -> None:
     assert host_errors(variables) == []
 
 
+@pytest.mark.parametrize("name", ["holdfast_node_storage_settings", "holdfast_node_ha_storage_settings"])
+def test_consuls_autopilot_block_is_refused(name: str) -> None:
+    (error,) = host_errors({name: {"autopilot": {"min_quorum": 3}, "autopilot_reconcile_interval": "5s"}})
+    assert "raft_autopilot" in error
+
+
 def test_every_setting_of_our_server_is_checked() -> None:
     reference = (ROOT / "docs/generated/server.md").read_text()
     settings = reference.partition("### Top level")[2].partition("### Unsupported settings")[0]
