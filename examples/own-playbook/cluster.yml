@@ -21,8 +21,6 @@
   tasks:
     - name: Initialise the first server, unless the cluster exists
       holdfast.raft.raft_bootstrap:
-        url: "{{ holdfast_api.url[0] }}"
-        peers: "{{ holdfast_api.url[1:] }}"
         unseal: true
       register: bootstrap
       run_once: true

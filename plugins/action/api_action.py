@@ -9,18 +9,22 @@ meta/runtime.yml binds the modules to it.
 If the variable `holdfast_api` is a dictionary, it supplies the options that the task leaves out. The module then runs
 on the controller without `become`, unless the task has `delegate_to`. Such a task needs no address or keys, and it
 works while its host is unreachable.
+
+Tasks that must not change one cluster at the same time wait for each other here.
 """
 
 from __future__ import annotations
 
+import contextlib
 import os
+import typing as t
 
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
 from ..module_utils._base.errors import RaftError
 from ..module_utils._base.masking import ON_CONTROLLER
-from ..plugin_utils._actions import converter, forecast
+from ..plugin_utils._actions import converter, forecast, task_lock
 from ..plugin_utils._actions.api import add_advice, exposed_keys_warning, moves_to_controller, withheld_token_names
 from ..plugin_utils._actions.controller import (
     Templated,
@@ -28,7 +32,7 @@ from ..plugin_utils._actions.controller import (
     api_error,
     use_controller,
     with_api_defaults,
-    with_first_server,
+    with_listed_servers,
 )
 from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
@@ -53,8 +57,7 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         if self._task.action.endswith("api_action"):  # That module is only this plugin's documentation.
             return {"failed": True, "msg": "api_action does nothing by itself: call a module such as raft_info"}
         values = self._apply_api(task_vars or {})
-        environment = {**os.environ, **internals.task_environment(self)}
-        names = withheld_token_names(self._task.args, environment) if self._is_local() else []
+        names = withheld_token_names(self._task.args, self._environment()) if self._is_local() else []
         withheld = {name: os.environ.pop(name) for name in names if name in os.environ}
         try:
             result = self._run_module(tmp, values)
@@ -74,13 +77,13 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             self._display.warning(warning)
         if self._task.check_mode and forecast.is_users_play(values):
             self._task.args["forecast"] = forecast.read()
-        with serve_cipher(self), routes_despite_become(self), showing_meters():
+        with serve_cipher(self), routes_despite_become(self), self._task_lock(values), showing_meters():
             result: Values = super().run(tmp, values)
         if result.get("needs_converter") and is_local:
             try:
                 variables = RunVariables(Templated(values, self._templar.template))
                 self._task.args["converter"] = converter.install(variables)
-                with serve_cipher(self), routes_despite_become(self):
+                with serve_cipher(self), routes_despite_become(self), self._task_lock(values):
                     result = super().run(tmp, values)
             except RaftError as exc:
                 result["msg"] = f"{result['msg']}; {exc}"
@@ -101,15 +104,34 @@ class ActionModule(NormalAction):  # type: ignore[misc]
         if not isinstance(api, dict):
             export_persistent_paths(RunVariables(Templated(values, self._templar.template)))
             return values
-        module = self._task.action.rpartition(".")[2]
-        self._task.args = with_api_defaults(module, self._task.args, api)
+        self._task.args = with_api_defaults(self._module(), self._task.args, api)
         if moves_to_controller(bool(self._task.delegate_to), bool(self._task.async_val)):
             values = use_controller(self, values)
-        # The environment of another host or account is unknown, and may have an address.
-        if module == "raft_bootstrap" and self._is_local() and not internals.become_plugin(self):
-            environment = {**os.environ, **internals.task_environment(self)}
-            self._task.args = with_first_server(self._task.args, api, environment)
+        if self._module() == "raft_bootstrap":
+            is_own_account = self._is_local() and not internals.become_plugin(self)
+            environment = self._environment() if is_own_account else internals.task_environment(self)
+            self._task.args = with_listed_servers(self._task.args, api, environment, is_own_account)
         return values
+
+    def _task_lock(self, values: Values) -> t.ContextManager[None]:
+        """Return the context in which no other task changes this task's cluster, if the task needs that."""
+        if self._task.check_mode or not task_lock.is_needed(self._module(), self._task.args):
+            return contextlib.nullcontext()
+
+        def raft_info(options: Values) -> Values:
+            result: Values = self._execute_module("holdfast.raft.raft_info", options, task_vars=values)
+            return result
+
+        host = "" if self._is_local() else str(self._task.delegate_to or values["inventory_hostname"])
+        return task_lock.holding(self._module(), self._task.args, self._environment(), host, raft_info)
+
+    def _environment(self) -> Values:
+        """Return the module's environment, as far as the controller knows it."""
+        inherited = os.environ if self._is_local() else {}
+        return {**inherited, **internals.task_environment(self)}
+
+    def _module(self) -> str:
+        return str(self._task.action.rpartition(".")[2])
 
     def _is_local(self) -> bool:
         return bool(self._connection.transport.rpartition(".")[2] == "local")

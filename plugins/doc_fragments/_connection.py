@@ -28,8 +28,8 @@ notes:
   - Without C(holdfast_api), the module calls the API from the task's host. Run it on the controller
     (C(delegate_to=localhost), C(become=false)), which has the credentials and the CA.
   - There are exceptions to C(holdfast_api). M(holdfast.raft.raft_join) does not take its C(url).
-    M(holdfast.raft.raft_bootstrap) does not take its token, and takes its C(url) only on the controller without
-    C(become), if the environment has no address. M(holdfast.raft.raft_info) does not take its keys, and
+    M(holdfast.raft.raft_bootstrap) does not take its token, and takes its C(url) as described for that module's
+    C(url) and C(peers). M(holdfast.raft.raft_info) does not take its keys, and
     M(holdfast.raft.raft_dump) takes neither its keys nor its C(url). A restore with M(holdfast.raft.raft_snapshot)
     takes its C(shares_file) only as the cluster's current keys, and does not run its C(shares_command).
   - With C(holdfast_api), a task that has C(async) is refused unless it also has C(delegate_to), such as C(localhost).
@@ -125,7 +125,8 @@ options:
     description:
       - A file that contains the token, on the host where the module runs. This keeps the token out of Ansible
         variables.
-      - The file holds either the token alone or the JSON with C(root_token) that M(holdfast.raft.raft_bootstrap) saved.
+      - The file holds the token, a line C(VAULT_TOKEN=...), or the JSON with C(root_token) that
+        M(holdfast.raft.raft_bootstrap) saved. It may have comments.
       - Takes precedence over O(token).
     type: path
   token_command:
@@ -142,6 +143,16 @@ options:
       - In M(holdfast.raft.acl_policy) it defaults to E(BAO_NAMESPACE) or E(VAULT_NAMESPACE). The other modules ignore
         these variables.
     type: str
+"""
+
+    TASK_LOCK = r"""
+options: {}
+notes:
+  - Tasks that initialise or restore a cluster, or that remove or demote its members, wait for each other on the
+    controller, and only then read the cluster. They recognise it by their addresses and by its ID. A task waits for at
+    most its C(wait_timeout), or 300 seconds if it sets none, and then fails without a change.
+  - That lock does not cover another controller, account or AWX job, a task with C(async), or commands given by hand.
+    Nor does it cover servers that are not initialised and that no task names together.
 """
 
     ONE = r"""

@@ -21,6 +21,7 @@ author:
 extends_documentation_fragment:
   - holdfast.raft._attributes
   - holdfast.raft._connection
+  - holdfast.raft._connection.task_lock
   - holdfast.raft._connection.one
   - holdfast.raft._wait
 options:
@@ -28,13 +29,14 @@ options:
     description:
       - The API address of the server to initialise, such as C(https://10.0.0.1:8200).
       - Default is E(BAO_ADDR) or E(VAULT_ADDR). Without them, a task on the controller takes the first C(url) of the
-        variable C(holdfast_api), and the others are the default of O(peers). With C(delegate_to), this needs
-        C(become=false).
+        variable C(holdfast_api). With C(delegate_to), this needs C(become=false).
   peers:
     description:
       - API addresses of the cluster's other servers. If one of them is initialised, there is nothing to do.
       - Otherwise the module waits for unreachable peers. If a peer stays unreachable, nothing is initialised, because
         that peer might be initialised already.
+      - The addresses in the variable C(holdfast_api) are peers too, unless this option is an empty list. They are also
+        left out for a O(url) that is not among them, if the task has its own peers or another place for the keys.
     type: list
     elements: str
     default: []
@@ -67,7 +69,7 @@ options:
     description: Public PGP key (base64) that the root token is encrypted with.
     type: str
   recovery_shares:
-    description: The number of recovery keys to generate (auto-unseal).
+    description: The number of recovery keys to generate (auto-unseal). The module needs at least one.
     type: int
     default: 5
   recovery_threshold:
@@ -112,8 +114,8 @@ options:
 notes:
   - C(sys/init) returns the keys only once. The module therefore tests the key store first (it creates, writes, syncs
     and reads back a file), and then saves the response in a single synced write.
-  - While it runs, the module locks the key store with a C(.lock) file next to O(shares_file), and a concurrent run
-    fails. The lock file stays, and records O(url) and O(peers) as the servers that the keys belong to.
+  - While it runs, the module also locks the key store with a C(.lock) file next to O(shares_file), so that a run on
+    another controller fails. That file stays, and records O(url) and O(peers) as the servers that the keys belong to.
   - If a run is killed after the response arrives but before it is saved, the next run reports this and explains what to
     do.
   - After a restart, an election may need servers that later tasks unseal. So the task waits at most 35 seconds for a

@@ -23,6 +23,7 @@ author:
 extends_documentation_fragment:
   - holdfast.raft._attributes
   - holdfast.raft._connection
+  - holdfast.raft._connection.task_lock
   - holdfast.raft._connection.one
   - holdfast.raft._shares
   - holdfast.raft._wait

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The examples of the four main modules, run twice in a play with three hosts, against real servers with TLS.
 
-Only addresses and paths are replaced.
+Only addresses and paths are replaced. The modules also run in each usual form of a play.
 """
 
 from __future__ import annotations
@@ -21,7 +21,8 @@ import pytest
 import requests
 import yaml
 from framework import keepers
-from framework.single_server import HOLDFAST
+from framework.play_forms import FORMS, Form
+from framework.single_server import HOLDFAST, Api, leader_of
 from framework.waiting import until
 
 from ansible_collections.holdfast.raft.tests.live.conftest import Bao
@@ -56,17 +57,30 @@ class Site(Bao):
         steps = [{**task, "register": name} for name, task in registered.items()]
         report = "RESULTS {{ [" + ", ".join(registered) + "] | to_json | b64encode }}"
         steps.append({"ansible.builtin.debug": {"msg": report}, "run_once": True})
+        output = self._run({"hosts": "all", "gather_facts": False, "vars": variables, "tasks": steps}, "h1,h2,h3")
+        assert "[h2" not in output
+        (encoded,) = re.findall(r"RESULTS\s+([\w+/=]+)", output)
+        return list(json.loads(base64.b64decode(encoded)))
+
+    def call(self, form: Form, module: str, by_host: dict[str, dict[str, str]], **options: object) -> bool:
+        """Run a module with each host's own options, and return whether it has changed anything. It must succeed."""
+        api = {"url": self.urls(*self.servers), "ca_cert": self.ca, "token_file": self.keys["shares_file"], **self.keys}
+        options |= {name: f"{{{{ own.{name} }}}}" for own in by_host.values() for name in own}
+        by_host = {host: {"url": self[host].url, **own} for host, own in by_host.items()}
+        variables = {"holdfast_api": api, "by_host": by_host, "ansible_python_interpreter": sys.executable}
+        output = self._run({**form.written(module, list(by_host), options), "vars": variables}, ",".join(self.servers))
+        return bool(re.search(r"changed=[1-9]", output))
+
+    def _run(self, play: dict[str, t.Any], inventory: str) -> str:
         playbook = self.place / "play.yml"
-        playbook.write_text(json.dumps([{"hosts": "all", "gather_facts": False, "vars": variables, "tasks": steps}]))
+        playbook.write_text(json.dumps([play]))
         program = pathlib.Path(sys.executable).with_name("ansible-playbook")
-        command = [str(program), "--inventory", "h1,h2,h3", "--connection", "local", str(playbook)]
+        command = [str(program), "--inventory", inventory, "--connection", "local", str(playbook)]
         environment = {**os.environ, "ANSIBLE_STDOUT_CALLBACK": "default", "ANSIBLE_PIPELINING": "true"}
         process = subprocess.run(command, env=environment, input="", capture_output=True, text=True, check=False)
         self.output = process.stdout + process.stderr
         assert process.returncode == 0, self.output
-        assert "[h2" not in process.stdout
-        (encoded,) = re.findall(r"RESULTS\s+([\w+/=]+)", process.stdout)
-        return list(json.loads(base64.b64decode(encoded)))
+        return process.stdout
 
     def _localised(self, task: dict[str, t.Any]) -> dict[str, t.Any]:
         """Return a task with this site's addresses and paths."""
@@ -127,14 +141,57 @@ def test_holdfast_api_supplies_the_options(site: Site) -> None:
         bootstrap,
         {"holdfast.raft.raft_snapshot": {"path": path}},
         {"holdfast.raft.raft_snapshot": {"path": path, "state": "checked"}},
-        {**other_cluster, "environment": {"VAULT_ADDR": site["n2"].url}},
+        {**other_cluster, "environment": {"VAULT_ADDR": site["n3"].url}},
     ]
     api = site.options("n1", "n2", ca_cert=site.ca, **site.keys)
     with pytest.raises(AssertionError, match="holdfast_api has unknown keys: timeout"):
         site.play([bootstrap], holdfast_api=api)
     del api["timeout"]
     results = site.play([{**task, "run_once": True} for task in tasks], holdfast_api=api)
-    assert [results[0]["initialized_url"], results[3]["initialized_url"]] == site.urls("n1", "n2")
+    assert [results[0]["initialized_url"], results[3]["initialized_url"]] == site.urls("n1", "n3")
+
+
+@pytest.mark.parametrize(
+    "name", [name if name == "free" else pytest.param(name, marks=pytest.mark.gate) for name in FORMS]
+)
+def test_each_form_of_a_play_leaves_one_cluster(site: Site, name: str) -> None:
+    form = FORMS[name]
+    node_ids = ["n1", "n2", "n3", "n4", "n5"]
+    site.urls(*node_ids)
+
+    def apply(module: str, by_host: dict[str, dict[str, str]], **options: object) -> None:
+        assert site.call(form, module, by_host, **options)
+        assert not site.call(form, module, by_host, **options)
+
+    apply("raft_bootstrap", {node_id: {} for node_id in node_ids}, unseal=True)
+    clients = {node_id: Api(site[node_id].url, site.token, site[node_id].ca_cert) for node_id in node_ids}
+    (first,) = [node_id for node_id, client in clients.items() if client.call("sys/init", "GET")["initialized"]]
+    clients[first].call("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
+
+    def members() -> dict[str, bool]:
+        servers = leader_of(list(clients.values())[:3]).read("sys/storage/raft/configuration")["config"]["servers"]
+        return {server["node_id"]: server["voter"] for server in servers}
+
+    others = [node_id for node_id in node_ids if node_id != first]
+    joining = {node_id: {"node_id": node_id} for node_id in [*others, first]}
+    apply("raft_join", joining, leader_api_addr=site[first].url, leader_ca_cert_file=site.ca)
+    for node_id in set(others) - set(form.serves(others)):
+        site.join(node_id, first, ca_cert=site.ca)
+
+    removals = {"n1": {"node_id": "n4"}, "n2": {"node_id": "n5"}}
+    apply("raft_peer", removals, state="absent")
+    removed = [removals[host]["node_id"] for host in form.serves(list(removals))]
+    wanted = {node_id: True for node_id in node_ids if node_id not in removed}
+    assert members() == wanted
+
+    staying: dict[str, dict[str, str]] = {"n1": {}, "n2": {}, "n3": {}}
+    path = str(site.place / "a.snap")
+    clients["n1"].call("cubbyhole/a", value="saved")
+    assert site.call(form, "raft_snapshot", staying, path=path)
+    clients["n1"].call("cubbyhole/a", value="later")
+    assert site.call(form, "raft_snapshot", staying, path=path, state="restored", **site.keys)
+    assert members() == wanted
+    assert [clients[node_id].read("cubbyhole/a") for node_id in wanted] == [{"value": "saved"}] * len(wanted)
 
 
 def test_new_cluster(site: Site) -> None:

@@ -19,6 +19,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
 
 from ...module_utils._base import symptoms
+from ...module_utils._base.address import have_common_url
 from ...module_utils._base.connections import PortState
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.masking import ON_CONTROLLER
@@ -30,7 +31,7 @@ from .._ansible.task_warnings import with_warnings
 from .._ansible.vault_files import serve_cipher, use_passwords
 from .._plan.connection import Connection, Target
 from .._plan.inventory.paths import export_persistent_paths
-from .._plan.inventory.values import RunVariables
+from .._plan.inventory.values import RunVariables, names
 
 Values = t.Dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")
@@ -126,16 +127,25 @@ def _shielded_from_the_shell(module: Target, options: Values, home: str) -> Valu
     return shielded
 
 
-def with_first_server(arguments: Values, api: t.Mapping[str, t.Any], environment: t.Mapping[str, t.Any]) -> Values:
-    """Return raft_bootstrap's arguments, with the first address in `api` as `url` and the others as `peers`.
+def with_listed_servers(
+    arguments: Values, api: t.Mapping[str, t.Any], environment: t.Mapping[str, t.Any], is_whole_environment: bool
+) -> Values:
+    """Return raft_bootstrap's arguments, with the servers of `api` among its `peers`, and the first as its default.
 
-    An address in the module's `environment` wins, because released plays choose their server with it.
+    An empty `peers` stays empty. A task is for another cluster if its address is not listed, and it has its own peers
+    or its own place for the keys. On another host or account, `environment` may lack an address that the module gets.
     """
-    urls = api.get("url")
-    if not urls or "url" in arguments or environment.get("BAO_ADDR") or environment.get("VAULT_ADDR"):
+    listed = names(api.get("url"))
+    url = str(arguments.get("url") or client_variables.value(environment, "ADDR"))
+    if listed and not url and is_whole_environment:
+        url = listed[0]
+        arguments = {"url": url, **arguments}
+    peers = names(arguments.get("peers"))
+    has_own_keys = any(arguments.get(name) != api.get(name) for name in SHARES if arguments.get(name) or api.get(name))
+    is_unlisted = bool(url) and not have_common_url([url], listed)
+    if not listed or arguments.get("peers") == [] or (is_unlisted and (peers or has_own_keys)):
         return arguments
-    first_url, *peers = urls if isinstance(urls, (list, tuple)) else str(urls).split(",")
-    return {"url": first_url, "peers": peers, **arguments}
+    return {**arguments, "peers": [*peers, *(peer for peer in listed if not have_common_url([peer], [url, *peers]))]}
 
 
 def api_error(api: object) -> str:

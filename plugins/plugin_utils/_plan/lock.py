@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A lock that lets only one playbook at a time change a cluster.
+"""Locks that let only one playbook (`hold`), or only one task (`holding`), at a time change a cluster.
 
 The lock is `flock`, which the kernel releases however the run ends. A run locks a file of its user in /tmp, so the
 cluster's home may be missing, read-only or in git. That covers only one machine or container, so AWX jobs also lock a
@@ -32,7 +32,7 @@ import tempfile
 import typing as t
 
 from ansible import context
-from ansible.errors import AnsibleLookupError
+from ansible.errors import AnsibleActionFail, AnsibleLookupError
 from ansible.utils.display import Display
 
 from ...module_utils._base import durable
@@ -104,11 +104,28 @@ class _Run:
             return
         temporary_files = [record[1:] for record in self._read() if record[0] == "temporary"]
         for path, inode in temporary_files:
-            with contextlib.suppress(OSError):
-                if os.lstat(path).st_ino == inode:  # After the playbook clean, it may be another run's file.
-                    os.unlink(path)
+            _delete(path, inode)
         for resource in (self._sender, self._receiver, self._records):
             resource.close()
+
+
+class _Task(contextlib.ExitStack):
+    """The locks of one task, which end with its block, or with the worker and its module."""
+
+    def holds(self, _name: str) -> bool:
+        return False
+
+    def keep(self, _name: str, descriptor: int) -> None:
+        self.callback(os.close, os.dup(descriptor))
+
+    def delete_at_exit(self, path: str, inode: int) -> None:
+        self.callback(_delete, path, inode)
+
+
+def _delete(path: str, inode: int) -> None:
+    with contextlib.suppress(OSError):
+        if os.lstat(path).st_ino == inode:  # After the playbook clean, it may be another run's file.
+            os.unlink(path)
 
 
 _run = _Run()
@@ -129,9 +146,47 @@ def hold(cluster: str) -> None:
         if other_run != announced:
             Display().display(f"{other_run} is changing the cluster of {cluster}: waiting for it to finish.")
             announced = other_run
-        if _run.main_pid not in (os.getpid(), os.getppid()):
-            raise AnsibleLookupError("ansible-playbook has ended while this task waited; nothing was changed")
+        _check_still_running()
     raise AnsibleLookupError(f"another playbook is still changing the cluster of {cluster}; nothing was changed")
+
+
+@contextlib.contextmanager
+def holding(identities: t.Iterable[str], cluster: str, timeout: float) -> t.Iterator[None]:
+    """Wait until no other task holds one of a cluster's `identities`, and hold them all until the block ends.
+
+    `cluster` names it in messages. Warn if the lock is unavailable. Raise AnsibleActionFail if the wait times out.
+    """
+    names = sorted({_name(f"task {identity}") for identity in identities})
+    for attempt, _round in enumerate(Waiter(timeout).rounds()):
+        if attempt:
+            _check_still_running()
+        with _Task() as task:
+            if _try_task_locks(task, names, cluster):
+                yield
+                return
+    raise AnsibleActionFail(
+        f"another task is still changing the cluster of {cluster} after {timeout:g} s; nothing was changed. Run this "
+        "task again, or raise its wait_timeout"
+    )
+
+
+def _try_task_locks(task: _Task, names: list[str], cluster: str) -> bool:
+    """Try to take a task's locks. Return False if another task holds one of them."""
+    try:
+        if sys.platform == "linux" and not all(_bind(name, task) for name in names):
+            return False
+        for name in names:
+            _flock(f"{_user_directory()}/{name}", _describe_run(), is_temporary=True, owner=task)
+    except _Busy:
+        return False
+    except OSError as exc:
+        _warn_of_missing_lock(exc, cluster)
+    return True
+
+
+def _check_still_running() -> None:
+    if _run.main_pid not in (os.getpid(), os.getppid()):
+        raise AnsibleLookupError("ansible-playbook has ended while this task waited; nothing was changed")
 
 
 def holder(cluster: str) -> str:
@@ -178,11 +233,15 @@ def _try_locks(cluster: str) -> str:
             break
         except OSError as exc:
             _run.continue_without(_name(cluster))
-            Display().warning(
-                f"{exc.filename or 'An abstract socket'} cannot be used as a lock ({exc.strerror}), so other runs may "
-                f"change the cluster of {cluster} at the same time. Start its playbooks and jobs one after another"
-            )
+            _warn_of_missing_lock(exc, cluster)
     return ""
+
+
+def _warn_of_missing_lock(error: OSError, cluster: str) -> None:
+    Display().warning(
+        f"{error.filename or 'An abstract socket'} cannot be used as a lock ({error.strerror}), so other runs may "
+        f"change the cluster of {cluster} at the same time. Start its playbooks and jobs one after another"
+    )
 
 
 def _lock_nested_file(cluster: str, depth: int = 1) -> None:
@@ -202,7 +261,7 @@ def _lock_user_file(cluster: str, suffix: str = "") -> None:
     """Lock the file that all runs of this user on this machine share."""
     path = f"{_user_directory()}/{_name(cluster)}{suffix}"
     try:
-        _flock(path, f"{_describe_run()}\n{_process_name(_run.main_pid)}", is_temporary=True)
+        _flock(path, f"{_describe_run()}\n{_process_name(_run.main_pid)}", is_temporary=True, owner=_run)
     except _Busy as busy:
         other_run, _newline, process = str(busy).partition("\n")
         if process in map(_process_name, _ancestors()):
@@ -230,15 +289,15 @@ def _lock_home_file(home: str) -> None:
     if is_new and not in_execution_environment():
         return
     durable.make_directories(home, 0o700)
-    _flock(str(path), _describe_run(), is_temporary=is_new and is_in_repository(home))
+    _flock(str(path), _describe_run(), is_temporary=is_new and is_in_repository(home), owner=_run)
 
 
-def _flock(path: str, description: str, is_temporary: bool) -> None:
-    """Lock a file until the run ends, and write `description` into it.
+def _flock(path: str, description: str, is_temporary: bool, owner: _Run | _Task) -> None:
+    """Lock a file until its owner ends, and write `description` into it.
 
     Raise _Busy with the holder's description, or OSError if the file cannot be locked.
     """
-    if _run.holds(path):
+    if owner.holds(path):
         return
     with _open_lock_file(path) as file:
         try:
@@ -250,9 +309,9 @@ def _flock(path: str, description: str, is_temporary: bool) -> None:
         status = os.fstat(file.fileno())
         if not status.st_nlink:  # The previous holder has just deleted it.
             raise _Busy(UNKNOWN_RUN)
-        _run.keep(path, file.fileno())
+        owner.keep(path, file.fileno())
         if is_temporary:
-            _run.delete_at_exit(path, status.st_ino)
+            owner.delete_at_exit(path, status.st_ino)
         with contextlib.suppress(OSError):  # The lock also works on a full or read-only disk.
             file.truncate(0)
             file.write(description.encode())
@@ -278,8 +337,8 @@ def _bind_socket(cluster: str) -> None:
     if sys.platform != "linux":
         return
     name = _name(cluster)
-    if _bind(name):
-        _bind(f"{name}-{_run.main_pid}")  # This tells the runs that this one starts who holds the lock.
+    if _bind(name, _run):
+        _bind(f"{name}-{_run.main_pid}", _run)  # This tells the runs that this one starts who holds the lock.
         return
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as probe:
         if any(probe.connect_ex(_address(f"{name}-{pid}")) == 0 for pid in _ancestors()):
@@ -287,9 +346,9 @@ def _bind_socket(cluster: str) -> None:
     raise _Busy(UNKNOWN_RUN)
 
 
-def _bind(name: str) -> bool:
-    """Bind an abstract socket until the run ends. Return False if another process has its name."""
-    if _run.holds(name):
+def _bind(name: str, owner: _Run | _Task) -> bool:
+    """Bind an abstract socket until its owner ends. Return False if another process has its name."""
+    if owner.holds(name):
         return True
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as lock:
         try:
@@ -298,7 +357,7 @@ def _bind(name: str) -> bool:
             if exc.errno == errno.EADDRINUSE:
                 return False
             raise
-        _run.keep(name, lock.fileno())
+        owner.keep(name, lock.fileno())
     return True
 
 

@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller 
     API_OPTIONS,
     api_error,
     with_api_defaults,
-    with_first_server,
+    with_listed_servers,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import internals
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import members, shell_file
@@ -83,21 +83,34 @@ def test_every_module_gets_the_tls_server_name(module: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("urls", "arguments", "environment", "expected"),
+    ("urls", "arguments", "environment", "added"),
     [
         (["a", "b", "c"], {}, {}, {"url": "a", "peers": ["b", "c"]}),
         ("a,b", {}, {}, {"url": "a", "peers": ["b"]}),
-        ("a", {"peers": ["c"]}, {}, {"url": "a", "peers": ["c"]}),
-        (["a", "b"], {"url": "c"}, {}, {"url": "c"}),
-        (["a", "b"], {}, {"VAULT_ADDR": "c"}, {}),
-        (["a", "b"], {}, {"BAO_ADDR": "c"}, {}),
+        ("a", {"peers": ["c"]}, {}, {"url": "a"}),
+        (["a", "b"], {"url": "B:8200/"}, {}, {"peers": ["a"]}),
+        (["a", "b"], {}, {"VAULT_ADDR": "b"}, {"peers": ["a"]}),
+        (["a", "b"], {}, {"BAO_ADDR": "b", "VAULT_ADDR": "a"}, {"peers": ["a"]}),
+        (["a", "b", "c"], {"url": "b", "peers": ["c"]}, {}, {"peers": ["c", "a"]}),
+        (["a", "b"], {"url": "b", "shares_file": None, "return_shares": True}, {}, {"peers": ["a"]}),
+        (["a", "b"], {"url": "c"}, {}, {"peers": ["a", "b"]}),
+        (["a", "b"], {"url": "b", "peers": []}, {}, {}),
+        (["a", "b"], {"url": "c", "peers": ["d"]}, {}, {}),
+        (["a", "b"], {"url": "c", "shares_file": "other"}, {}, {}),
+        (["a", "b"], {"shares_file": None, "return_shares": True}, {"VAULT_ADDR": "c"}, {}),
         ([], {}, {}, {}),
     ],
 )
-def test_bootstrap_takes_the_first_address_unless_it_has_one(
-    urls: object, arguments: dict[str, t.Any], environment: dict[str, str], expected: dict[str, t.Any]
+def test_bootstrap_asks_the_listed_servers_unless_it_is_for_another_cluster(
+    urls: object, arguments: dict[str, t.Any], environment: dict[str, str], added: dict[str, t.Any]
 ) -> None:
-    assert with_first_server(arguments, {"url": urls}, environment) == expected
+    api = {"url": urls, "shares_file": "keys"}
+    arguments = {"shares_file": "keys", **arguments}
+    assert with_listed_servers(arguments, api, environment, True) == {**arguments, **added}
+
+
+def test_bootstrap_on_a_host_keeps_the_address_of_that_hosts_environment() -> None:
+    assert with_listed_servers({}, {"url": ["a", "b"]}, {}, False) == {"peers": ["a", "b"]}
 
 
 @pytest.mark.parametrize(

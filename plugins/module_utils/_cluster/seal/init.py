@@ -70,6 +70,11 @@ def request_of(params: t.Mapping[str, t.Any]) -> dict[str, t.Any]:
     """Return the fields of the `sys/init` request from the options. Raises RaftError for invalid values."""
     for shares, threshold, keys in (SHAMIR, AUTOMATIC):
         count = params[shares]
+        if shares == AUTOMATIC[0] and count == 0:
+            raise RaftError(
+                f"{shares}: 0 is not supported, because a cluster without recovery keys cannot replace a lost root "
+                "token. Use at least 1; nothing was initialised"
+            )
         check_numbers(count, params[threshold], shares, threshold)
         if params[keys] and len(params[keys]) != count:
             raise RaftError(f"{keys} has {len(params[keys])} keys for {count} shares; one PGP key is needed per share")
@@ -276,8 +281,8 @@ class Bootstrap:
             urls = ", ".join(peer.url for peer in unreachable)
             raise Unreachable(
                 f"{urls} did not respond, so there may be a cluster that is initialised already; nothing "
-                "was done. Start these servers, or leave them out of the inventory, and run again (last error: "
-                f"{unreachable[0].error})"
+                "was done. Start these servers, or leave them out of the inventory (in your own play: out of peers and "
+                f"holdfast_api), and run again (last error: {unreachable[0].error})"
             )
 
     def _lost_keys_message(self) -> str:

@@ -12,6 +12,7 @@ import sys
 import types
 
 import pytest
+from ansible.errors import AnsibleActionFail
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import lock
 
@@ -248,3 +249,40 @@ def test_a_run_with_a_private_tmp_is_excluded(start, home, monkeypatch, tmp_path
     assert start(home).waits_for == "Another playbook"
     run.end()
     assert not start(home).waits_for
+
+
+def is_free(*identities):
+    try:
+        with lock.holding(identities, "a cluster", 0.1):
+            return True
+    except AnsibleActionFail:
+        return False
+
+
+@pytest.mark.usefixtures("start")
+def test_a_task_holds_its_identities_until_it_ends(user_directory):
+    with pytest.raises(KeyError), lock.holding(["a", "b", "a"], "a cluster", 0):
+        assert (is_free("a"), is_free("b", "c"), is_free("c")) == (False, False, True)
+        raise KeyError
+    assert is_free("a", "b")
+    assert list(user_directory.iterdir()) == []
+
+
+@pytest.mark.usefixtures("start")
+def test_a_killed_task_leaves_no_lock():
+    is_holding = FORKS.Event()
+
+    def work():
+        with lock.holding(["a"], "a cluster", 0):
+            is_holding.set()
+            FORKS.Event().wait()
+
+    worker = FORKS.Process(target=work)
+    worker.start()
+    try:
+        assert is_holding.wait(60)
+        assert not is_free("a")
+    finally:
+        worker.kill()
+        worker.join()
+    assert is_free("a")

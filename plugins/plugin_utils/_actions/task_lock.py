@@ -1,0 +1,83 @@
+# Copyright (c) 2026, the holdfast developers
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""The tasks that must not change one cluster at the same time, and the names by which they recognise that cluster.
+
+Each of them checks the cluster and then acts, so a change by another task in between would outdate the check.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import typing as t
+
+from ansible.module_utils.parsing.convert_bool import boolean
+
+from ...module_utils._base.address import url_key
+from ...module_utils._cluster import client_variables
+from .._plan import lock
+from .._plan.inventory.values import names
+from .controller import Values
+
+TIMEOUT_S = 300.0  # For a task without wait_timeout.
+STATUS_TIMEOUT_S = 5.0
+LOOPBACK = ("127.0.0.1", "::1")
+STATUS_OPTIONS = (
+    *("ca_cert", "ca_path", "client_cert", "client_key", "tls_server_name", "validate_certs"),
+    *("proxy", "use_proxy", "decrypted_files"),
+)
+
+
+def is_needed(module: str, arguments: Values) -> bool:
+    """Return whether a task may initialise a cluster, restore it, or take a vote from a member."""
+    if module == "raft_peer":
+        demotes = arguments.get("role") == "non_voter" or bool(arguments.get("non_voters"))
+        return demotes or arguments.get("state") == "absent"
+    if module == "raft_join":
+        is_non_voter = boolean(arguments.get("non_voter"), strict=False)
+        return is_non_voter and not boolean(arguments.get("keep_role"), strict=False)
+    if module == "raft_snapshot":
+        return arguments.get("state") == "restored"
+    return module == "raft_bootstrap"
+
+
+def holding(
+    module: str, arguments: Values, environment: t.Mapping[str, str], host: str, raft_info: t.Callable[[Values], Values]
+) -> t.ContextManager[None]:
+    """Return a context manager that waits for the other tasks of this task's cluster, and makes later ones wait.
+
+    `host` is where the module runs, or "" for the controller. `raft_info` runs that module there.
+    """
+    url_option = "url"
+    if module == "raft_join":
+        url_option = "cluster_url" if arguments.get("cluster_url") else "leader_api_addr"
+    urls = names(arguments.get(url_option) or client_variables.value(environment, "ADDR"))
+    if module == "raft_bootstrap":  # A new cluster has no ID, but its keys have one place.
+        urls += names(arguments.get("peers"))
+        identities = [f"{host} {arguments['shares_file']}"] if arguments.get("shares_file") else []
+    else:  # The task of each host may have an address of its own.
+        identities = _cluster_ids(urls, arguments, raft_info)
+    identities += [_server_name(url, host) for url in urls]
+    return lock.holding(identities, ", ".join(urls) or host, _timeout(arguments))
+
+
+def _cluster_ids(urls: list[str], arguments: Values, raft_info: t.Callable[[Values], Values]) -> list[str]:
+    """Return the IDs that the unsealed servers report. The task's own module explains why none responds."""
+    options = {name: arguments[name] for name in STATUS_OPTIONS if name in arguments}
+    if urls:
+        options["url"] = urls
+    status = raft_info({**options, "nodes_only": True, "status_timeout": STATUS_TIMEOUT_S})
+    return [node["cluster_id"] for node in status.get("nodes", []) if node["cluster_id"]]
+
+
+def _server_name(url: str, host: str) -> str:
+    """Return a name that is equal for all spellings of an address. A loopback address belongs to its host."""
+    _scheme, (address, port), path = url_key(url)
+    return f"{host if address in LOOPBACK else ''} {address} {port} {path}"
+
+
+def _timeout(arguments: Values) -> float:
+    with contextlib.suppress(KeyError, TypeError, ValueError):  # The module refuses a value that is no number.
+        return float(arguments["wait_timeout"])
+    return TIMEOUT_S
