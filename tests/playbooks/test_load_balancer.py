@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests in which a real HAProxy, with the file in docs/operate/load-balancer.md, stands in front of three servers."""
+"""Tests in which a real HAProxy, with the files in docs/operate/load-balancer.md, stands in front of three servers."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ import http.client
 import json
 import os
 import pathlib
+import random
 import re
 import shutil
 import socket
@@ -17,9 +18,10 @@ import subprocess
 import typing as t
 
 import pytest
+import yaml
 from framework.manual import blocks, production, run_commands, set_variables
 from framework.products import LIVE_GATE, PRODUCTS
-from framework.single_server import Api, shares_in
+from framework.single_server import HOLDFAST, Api, shares_in
 from framework.waiting import until
 
 from tools.local_cluster import LocalCluster, free_base
@@ -28,6 +30,10 @@ HAPROXY = shutil.which("haproxy", path=f"{os.environ['PATH']}{os.pathsep}/usr/sb
 pytestmark = [pytest.mark.skipif(not HAPROXY, reason="haproxy is not installed"), pytest.mark.gate]
 NAME = "vault.example.com"
 HOSTS = ("vault1", "vault2", "vault3")
+HTTP2 = "Give Go clients HTTP/2"
+# The load balancer's two addresses in the manual, and those that stand for them here.
+SOURCES = {"192.0.2.10": "127.0.0.10", "192.0.2.20": "127.0.0.20"}
+CLIENT, OTHER_CLIENT = "127.0.0.77", "127.0.0.88"
 ALL_UP = dict.fromkeys(HOSTS, "UP L7OK")
 
 
@@ -37,10 +43,12 @@ class Balancer:
     `changes` replaces more text.
     """
 
+    section = "Configure HAProxy"
+
     def __init__(self, cluster: LocalCluster, place: pathlib.Path, changes: dict[str, str] | None = None) -> None:
         self.cluster, self.place, self.port = cluster, place, free_base()
         self.token = json.loads(cluster.shares_file.read_text())["root_token"]
-        (text,) = blocks("load-balancer", "haproxy")
+        (text,) = blocks("load-balancer", "haproxy", self.section)
         local = {
             "    user haproxy\n    group haproxy\n": "",
             "/run/haproxy/": "unix@",  # A relative path, because the length of a socket's path is limited.
@@ -48,11 +56,14 @@ class Balancer:
             "/etc/haproxy/ca.pem": str(cluster.ca_cert),
             **{f"192.0.2.1{number}:8200": cluster.url(f"n{number}").removeprefix("https://") for number in (1, 2, 3)},
         }
-        for old, new in {**local, **(changes or {})}.items():
+        for old, new in {**local, **self._changes(), **(changes or {})}.items():
             assert old in text
             text = text.replace(old, new)
         assert set(re.findall(r"(?m)^ +(?:bind|server \S+) (\S*):", text)) == {"127.0.0.1"}
         (place / "haproxy.cfg").write_text(text)
+
+    def _changes(self) -> dict[str, str]:
+        return {}
 
     def __enter__(self) -> Balancer:
         # HAProxy makes its standard output non-blocking, so it must not share pytest's with later tests.
@@ -64,7 +75,7 @@ class Balancer:
         self.process.kill()
         self.process.wait()
 
-    def states(self) -> dict[str, str]:
+    def states(self, proxy: str = "vault") -> dict[str, str]:
         """Return each server's state with the result of its last check, or nothing while HAProxy starts."""
         assert self.process.poll() is None, "HAProxy has exited"
         with socket.socket(socket.AF_UNIX) as admin, contextlib.chdir(self.place):
@@ -75,7 +86,7 @@ class Balancer:
                 return {
                     row["svname"]: f"{row['status']} {row['check_status']}"
                     for row in csv.DictReader(table)
-                    if row["svname"] in HOSTS
+                    if row["# pxname"] == proxy and row["svname"] in HOSTS
                 }
 
     def connect(self) -> http.client.HTTPConnection:
@@ -102,6 +113,53 @@ class Balancer:
                 return send(connection, "GET", "kv/a", None, self.token)[1].get("data") == {"v": value}
 
         until(lambda: all(serves() for _host in HOSTS))
+
+
+class Http2Balancer(Balancer):
+    """HAProxy with the file that terminates TLS, and curl as its client."""
+
+    section = HTTP2
+
+    def _changes(self) -> dict[str, str]:
+        shutil.copy(self.cluster.ca_cert.with_name("vault1.pem"), self.place / "vault.pem")
+        shutil.copy(self.cluster.ca_cert.with_name("vault1.key"), self.place / "vault.pem.key")
+        return {"/etc/haproxy/vault.pem": "vault.pem", "bind :8443": f"bind 127.0.0.1:{self.port + 1}", **SOURCES}
+
+    def wait_for_leader(self) -> str:
+        """Wait until both ports lead to the same server and no other, and return its name."""
+
+        def only_server() -> str:
+            states = [*self.states().items(), *self.states("certificate-logins").items()]
+            hosts = [host for host, state in states if not state.startswith("DOWN")]
+            is_checked = sum(state == "UP L7OK" for _host, state in states) == 2
+            return hosts[0] if is_checked and hosts == [hosts[0]] * 2 else ""
+
+        return until(only_server)
+
+    def curl(self, path: str, *options: object, source: str = CLIENT, is_tcp: bool = False) -> tuple[int, t.Any]:
+        """Send a request from `source`, and return the status and the decoded body. It must use HTTP/2 if it can."""
+        port = self.port + is_tcp
+        command = ["curl", "-qsS", "--noproxy", "*", "--max-time", "300", "--cacert", self.cluster.ca_cert]
+        command += ["--interface", source, "--resolve", f"{NAME}:{port}:127.0.0.1", *options]
+        command += ["--write-out", "\n%{http_version} %{http_code}", f"https://{NAME}:{port}/v1/{path}"]
+        body, _newline, result = subprocess.check_output(list(map(str, command)), text=True).rpartition("\n")
+        version, status = result.split()
+        assert is_tcp or version == ("1.1" if "--http1.1" in options else "2")
+        return int(status), json.loads(body) if body.startswith("{") else body
+
+    def as_root(self, path: str, *options: object) -> tuple[int, t.Any]:
+        return self.curl(path, "-H", f"X-Vault-Token: {self.token}", *options)
+
+    def write(self, path: str, **body: object) -> t.Any:
+        status, response = self.as_root(path, "--data", json.dumps(body))
+        assert status in (200, 204), response
+        return response
+
+    def audited_addresses(self, path: str) -> list[str]:
+        """Return the client's address of each request for `path` in the audit log."""
+        entries = map(json.loads, (self.cluster.state / "audit.log").read_text().splitlines())
+        requests = [entry["request"] for entry in entries if entry["type"] == "request"]
+        return [request["remote_address"] for request in requests if request.get("path") == path]
 
 
 def send(
@@ -178,3 +236,98 @@ def test_clients_are_served_after_the_leader_is_sealed_and_after_the_next_one_st
         assert [balancer.request("GET", "sys/seal-status")[0] for _host in HOSTS] == [200] * 3
         until(lambda: balancer.states() == {**ALL_UP, stopped: "DOWN L4CON"})  # L4CON is a refused connection.
         balancer.wait_for_service("after the stop")
+
+
+@pytest.fixture(scope="module", params=[PRODUCTS[0], *LIVE_GATE])
+def http2(
+    request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, archive: str
+) -> t.Iterator[Http2Balancer]:
+    with production(request.param, archive, tmp_path_factory.mktemp("http2")) as cluster:
+        (trust,) = blocks("load-balancer", "yaml", HTTP2)
+        variables = yaml.safe_load(trust.replace("192.0.2.10", SOURCES["192.0.2.10"]))
+        listener = variables["holdfast_node_listener_settings"]
+        listener["tls_client_ca_file"] = str(cluster.ca_cert)
+        if request.param == HOLDFAST:
+            listener["tls_cert_logins"] = True
+        variables["holdfast_pki_client_names"] = ["web"]
+        variables["holdfast_audit"] = [{"type": "file", "options": {"file_path": str(cluster.state / "audit.log")}}]
+        set_variables(cluster, yaml.safe_dump(variables))
+        set_variables(cluster, *blocks("load-balancer", "yaml", "Add its name to the certificates"))
+        run_commands(cluster, "ansible-playbook -i production.yml holdfast.raft.build")
+        with Http2Balancer(cluster, cluster.state) as balancer:
+            balancer.wait_for_leader()
+            balancer.write("sys/mounts/kv", type="kv")
+            yield balancer
+
+
+@pytest.mark.parametrize("version", ["--http2", "--http1.1"])
+def test_a_client_has_its_own_address_and_cannot_claim_another(http2: Http2Balancer, version: str) -> None:
+    http2.write("auth/token/roles/bound", token_bound_cidrs=[f"{CLIENT}/32"], allowed_policies=["default"])
+    token = http2.write("auth/token/create/bound")["auth"]["client_token"]
+    request = ["auth/token/lookup-self", version, "-H", f"X-Vault-Token: {token}"]
+    claim = ["-H", f"X-Forwarded-For: {CLIENT}"]
+    assert http2.curl(*request)[0] == 200
+    for headers in ([], claim, claim * 2, ["-H", f"x-forwarded-for: {CLIENT}, {CLIENT}"]):
+        assert http2.curl(*request, *headers, source=OTHER_CLIENT)[0] == 403
+    # OpenBao and Vault refuse the header from an address that they do not trust, and holdfast ignores it.
+    assert http2.curl(*request, *claim, source=OTHER_CLIENT, is_tcp=True)[0] in (400, 403)
+
+    path = f"kv/audited{version}"
+    assert http2.as_root(path, version, "-H", f"X-Forwarded-For: {OTHER_CLIENT}")[0] == 404
+    assert http2.audited_addresses(path) == [CLIENT]
+
+
+def test_a_lockout_is_audited_with_its_address_and_spares_other_clients(http2: Http2Balancer) -> None:
+    http2.write("sys/auth/userpass", type="userpass")
+    for user in ("ann", "bob"):
+        http2.write(f"auth/userpass/users/{user}", password="right")
+    for _attempt in range(5):
+        http2.curl("auth/userpass/login/ann", "--data", '{"password": "wrong"}', source=OTHER_CLIENT)
+    assert http2.audited_addresses("auth/userpass/login/ann") == [OTHER_CLIENT] * 5
+    assert http2.curl("auth/userpass/login/ann", "--data", '{"password": "right"}')[0] == 403
+    assert http2.curl("auth/userpass/login/bob", "--data", '{"password": "right"}')[0] == 200
+
+
+def test_a_certificate_logs_in_at_the_tcp_port(http2: Http2Balancer) -> None:
+    ca_cert = http2.cluster.ca_cert
+    http2.write("sys/auth/cert", type="cert")
+    http2.write("auth/cert/certs/web", certificate=ca_cert.read_text())
+    pair = ["--cert", ca_cert.with_name("client-web.pem"), "--key", ca_cert.with_name("client-web.key")]
+    assert http2.curl("auth/cert/login", "-X", "POST", *pair)[0] == 400
+    status, login = http2.curl("auth/cert/login", "-X", "POST", *pair, is_tcp=True)
+    assert status == 200
+    assert http2.audited_addresses("auth/cert/login")[-1] == SOURCES["192.0.2.20"]
+    assert http2.curl("auth/token/lookup-self", "-H", f"X-Vault-Token: {login['auth']['client_token']}")[0] == 200
+
+
+@pytest.mark.parametrize("version", ["--http2", "--http1.1"])
+def test_the_method_list(http2: Http2Balancer, version: str) -> None:
+    http2.write("kv/folder/a", v="1")
+    assert http2.as_root("kv/folder", version, "-X", "LIST")[1]["data"] == {"keys": ["a"]}
+
+
+def test_a_snapshot_of_100_mb_is_saved_and_restored(http2: Http2Balancer, tmp_path: pathlib.Path) -> None:
+    value = random.Random(0).randbytes(250_000).hex()
+    for number in range(205):
+        assert http2.request("PUT", f"kv/large/{number}", {"v": value})[0] == 204
+    snapshot = tmp_path / "large.snap"
+    assert http2.as_root("sys/storage/raft/snapshot", "--output", snapshot)[0] == 200
+    assert snapshot.stat().st_size > 100_000_000
+    assert http2.as_root("kv/large/204", "-X", "DELETE")[0] == 204
+    upload = ["-X", "POST", "--upload-file", snapshot, "-H", "Content-Length:"]  # Vault's command sends no length.
+    assert http2.as_root("sys/storage/raft/snapshot", *upload)[0] == 204
+    until(lambda: http2.as_root("kv/large/204")[0] == 200)
+    assert http2.as_root("kv/large/204")[1]["data"] == {"v": value}
+
+
+def test_both_ports_lead_to_the_next_leader(http2: Http2Balancer) -> None:
+    old_leader = http2.wait_for_leader()
+    http2.write("kv/failover", v="before")
+    with contextlib.closing(http2.connect()) as connection:
+        assert send(connection, "GET", "kv/failover", None, http2.token)[0] == 200
+        http2.cluster.stop(old_leader)
+        until(lambda: http2.wait_for_leader() != old_leader)
+        # The client's connection ends at HAProxy, so it outlives the server.
+        assert send(connection, "GET", "kv/failover", None, http2.token)[1]["data"] == {"v": "before"}
+    http2.write("kv/failover", v="after")
+    assert http2.curl("sys/leader", is_tcp=True)[1]["is_self"]
