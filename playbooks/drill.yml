@@ -46,7 +46,6 @@
       holdfast.raft.cluster_plan:
         playbook: drill
         step: plan
-        result: {results: "{{ _hf_listed.results }}"}
       register: holdfast_plan
       run_once: true
 

@@ -35,7 +35,6 @@
       holdfast.raft.cluster_plan:
         playbook: recover_secrets
         step: plan
-        result: {results: "{{ _hf_listed.results }}"}
       register: holdfast_plan
       run_once: true
 

@@ -34,10 +34,10 @@ EXAMPLES = r"""
 
 RETURN = r"""
 sizes:
-  description: The size of each file, by its name.
+  description: The size of each file, by its name, as JSON. Ansible would be slow with a dictionary of this size.
   returned: unless RV(error) is returned
-  type: dict
-  sample: {production-1a2b3c4d-20260101T020000Z.snap: 20480}
+  type: str
+  sample: '{"production-1a2b3c4d-20260101T020000Z.snap": 20480}'
 is_network:
   description: Whether the directory is on a file system that several hosts can mount.
   returned: unless RV(error) is returned
@@ -50,6 +50,7 @@ error:
   sample: Missing sudo password
 """
 
+import json
 import os
 
 from ansible.module_utils.basic import AnsibleModule
@@ -80,7 +81,8 @@ def main() -> None:
         sizes = list_files(directory, has_rclone=bool(module.get_bin_path("rclone")))
     except (RaftError, OSError) as exc:
         module.fail_json(msg=str(exc))
-    module.exit_json(changed=False, sizes=sizes, is_network=ephemeral.file_system_of(directory) in NETWORK_FILE_SYSTEMS)
+    is_network = ephemeral.file_system_of(directory) in NETWORK_FILE_SYSTEMS
+    module.exit_json(changed=False, sizes=json.dumps(sizes), is_network=is_network)
 
 
 if __name__ == "__main__":

@@ -8,7 +8,6 @@
 - name: Choose the host that has the snapshot
   holdfast.raft.cluster_plan:
     step: find_holder
-    result: {results: "{{ _hf_listed.results }}"}
   register: _hf_holder
 
 - name: Fetch the stored snapshot

@@ -103,7 +103,7 @@ def test_hosts_never_work_on_the_whole_cluster_or_the_controller_in_parallel():
     """Three hosts would otherwise make three seal keys, rekeys or restores."""
     for name, options, entry in all_tasks():
         is_for_one_server = works_on_host(name, options) or "_hf_member" in str(options)
-        is_shared = name in ("migration_step", "snapshot_fetch", "snapshot_list") or not is_for_one_server
+        is_shared = name in ("migration_step", "snapshot_fetch") or not is_for_one_server
         if f"holdfast.raft.{name}" in entry and is_shared:
             has_one_host = "planned='saving_" in entry.get("hosts", "") or "inventory_hostname ==" in str(entry["when"])
             takes_turns = 1 in (entry.get("serial"), entry.get("throttle"))

@@ -10,8 +10,9 @@ recovery or a rebuild, the ID of the history follows that of the cluster.
 
 from __future__ import annotations
 
-import calendar
 import dataclasses
+import datetime
+import functools
 import re
 import time
 import typing as t
@@ -51,17 +52,11 @@ class SnapshotName:
         """Return the name for a scheduled snapshot that begins at `now`."""
         return cls(int(now), file_safe(cluster), cluster_id[:ID_LENGTH], history)
 
-    @classmethod
-    def parse(cls, file: str, ending: str = "snap") -> SnapshotName | None:
+    @staticmethod
+    def parse(file: str, ending: str = "snap") -> SnapshotName | None:
         """Return the parts of a file's name, or None if it is not named like a snapshot."""
-        match = NAME.fullmatch(file)
-        if not match or match["ending"] != ending:
-            return None
-        try:
-            begun = calendar.timegm(time.strptime(match["time"], TIME_FORMAT))
-        except ValueError:
-            return None
-        return cls(begun, match["cluster"], match["id"], match["history"] or "", match["occasion"] or "", ending)
+        name = _parse(file)
+        return name if name and name.ending == ending else None
 
     def is_replaced(self, files: t.Collection[str]) -> bool:
         """Return whether the snapshot is of an empty cluster that a migration has replaced.
@@ -86,6 +81,23 @@ class SnapshotName:
         return f"{self.stem}-{timestamp}{occasion}.{self.ending}"
 
 
+@functools.lru_cache(maxsize=None)  # One choice reads each of many thousand names several times.
+def _parse(file: str) -> SnapshotName | None:
+    match = NAME.fullmatch(file)
+    if not match:
+        return None
+    date, clock = match["time"][:8], match["time"][9:]
+    try:
+        moment = datetime.datetime.fromisoformat(
+            f"{date[:4]}-{date[4:6]}-{date[6:]}T{clock[:2]}:{clock[2:4]}:{clock[4:6]}+00:00"
+        )
+    except ValueError:
+        return None
+    history, occasion = match["history"] or "", match["occasion"] or ""
+    return SnapshotName(int(moment.timestamp()), match["cluster"], match["id"], history, occasion, match["ending"])
+
+
+@functools.lru_cache(maxsize=None)
 def file_safe(cluster: str) -> str:
     """Return a cluster's name as it appears in the names of files and systemd units."""
     return re.sub(r"[^A-Za-z0-9_.-]|^[.-]", "_", cluster)

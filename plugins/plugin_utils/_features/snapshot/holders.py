@@ -9,6 +9,7 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
+import json
 import time
 import typing as t
 
@@ -48,11 +49,11 @@ def listing(inputs: RunInputs, uses_target: bool) -> Listing:
 def find(
     inputs: RunInputs, run_module: RunModule, hosts: t.Sequence[str], choose: Choose, reads_record: bool
 ) -> Holder:
-    """Return the first of `hosts` that has the snapshot. `result` is that of tasks/list_snapshots.yml.
+    """Return the first of `hosts` that has the snapshot, after tasks/list_snapshots.yml.
 
     That host makes the final choice, because its job may know the cluster's history better.
     """
-    results = {result["item"]: result for result in inputs.result.get("results", ())}
+    results = _results(inputs)
     listed = {host: result["sizes"] for host, result in results.items() if "sizes" in result}
     files = {file: size for sizes in listed.values() for file, size in sizes.items()}
     holders = []
@@ -67,6 +68,18 @@ def find(
     if record and inputs.schedule and record.target == inputs.schedule.to:
         elsewhere = dataclasses.replace(elsewhere, recorded=record.file, begun=record.begun)
     return Holder(host, dataclasses.asdict(elsewhere))
+
+
+def _results(inputs: RunInputs) -> dict[str, ModuleResult]:
+    """Return the listing or the error of each host that has tried to list the directory."""
+    results: dict[str, ModuleResult] = {}
+    for host in listing(inputs, uses_target=True)["hosts"]:
+        result = inputs.registered(host).snapshots
+        if "sizes" in result:
+            results[host] = {"sizes": json.loads(result["sizes"]), "is_network": result["is_network"]}
+        elif "error" in result:
+            results[host] = {"error": result["error"]}
+    return results
 
 
 def _unlisted(inputs: RunInputs, results: t.Mapping[str, ModuleResult]) -> dict[str, str]:

@@ -46,10 +46,17 @@ class Registered:
     login = _Result[Variables]("_hf_reached")  # the result of the first login to a host that leaves
     wipe_failure = _Result[Variables]("_hf_wipe_failure")  # the error of a task on such a host
     removed_schedule = _Result[Variables]("_hf_unscheduled")  # the result of removing the snapshot job
+    snapshots = _Result[Variables]("_hf_listed")  # the result of snapshot_list
     outcome = _Result[Variables]("_hf_outcome")  # the result of the step that reports a snapshot or a restore
     summary = _Result[Variables]("_hf_summary")  # the result of the step show
     key_proof = _Result[Variables]("_hf_key_proof")  # the result of the step prove_keys
     failure = _Result[Variables]("ansible_failed_result")  # the result of the task that is being rescued
+
+    @property
+    def is_up_to_date(self) -> bool:
+        """Return whether the inspection found the host's server running, with nothing to change."""
+        inspection = self.inspection
+        return bool(inspection.get("running")) and not (inspection.get("planned") or inspection.get("restart"))
 
     def has_changed(self, *names: str) -> bool:
         """Return whether one of the results with these names reports a change."""

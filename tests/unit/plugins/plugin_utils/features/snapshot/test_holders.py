@@ -6,6 +6,7 @@ Each case runs a playbook's step on the controller, and then the choice on the h
 
 from __future__ import annotations
 
+import json
 import time
 import types
 
@@ -18,7 +19,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.reco
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.modules import snapshot_fetch, snapshot_list
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.snapshot import holders
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    HOSTS,
+    URLS,
+    Servers,
+    run_inputs,
+    step,
+)
 
 ID = "1a2b3c4d"
 SCHEDULE = {"to": "/backups"}
@@ -36,8 +43,11 @@ def record(file, begun=None, target="/backups"):
 
 
 def inputs_of(playbook, listings, **variables):
-    results = [{"item": host, **listing} for host, listing in listings.items()]
-    return run_inputs(playbook, holdfast_snapshot_schedule=SCHEDULE, result={"results": results}, **variables)
+    hosts = dict(HOSTS)
+    for host, listing in listings.items():
+        result = {**listing, "sizes": json.dumps(listing["sizes"])} if "sizes" in listing else listing
+        hosts[host] = {**HOSTS[host], "_hf_listed": result}
+    return run_inputs(playbook, holdfast_snapshot_schedule=SCHEDULE, hosts=hosts, **variables)
 
 
 def opened(playbook, listings, wanted="latest", answers=None, **variables):
