@@ -65,7 +65,8 @@ def renew(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     if not all(map(_has_expired, installed)):  # Otherwise build could not help, if it needs the API.
         _check_only_renewals(inputs, due)
     ca_checks.check_newest(certificates.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
-    return {"installing": names, **plan_installation(inputs, run_module, pki, bool(due))}
+    installing = [host for host in names if due or not inputs.registered(host).is_up_to_date]
+    return {"installing": installing, **plan_installation(inputs, run_module, pki, bool(due))}
 
 
 def check_result(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:

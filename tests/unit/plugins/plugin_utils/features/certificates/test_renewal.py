@@ -24,8 +24,8 @@ def renew(tmp_path):
     run_module(holdfast_pki.main, pki_options(run_inputs(holdfast_home=str(tmp_path), hosts={"n1": {}})))
     seen = {name: (tmp_path / "pki" / file).read_text() for name, file in (("ca", "ca.pem"), ("certificate", "n1.pem"))}
 
-    def planned(of_host=(), **given):
-        hosts = {"n1": {"_holdfast_node_seen": seen, **dict(of_host)}, "n2": {}}
+    def planned(of_host=(), inspection=(), **given):
+        hosts = {"n1": {"_holdfast_node_seen": {**seen, **dict(inspection)}, **dict(of_host)}, "n2": {}}
         return renew_certificates.renew(
             run_inputs("renew_certificates", holdfast_home=str(tmp_path), hosts=hosts, **given), Servers(), {}
         )
@@ -37,6 +37,13 @@ def renew(tmp_path):
 def test_only_installed_certificates_that_expire_are_due(renew, given, due):
     found = renew(**given)
     assert (found["installing"], found["certificates_due"]) == (["n1"], due)
+
+
+@pytest.mark.parametrize(
+    ("given", "planned", "installing"), [({}, [], []), ({}, ["reload"], ["n1"]), (EXPIRING, [], ["n1"])]
+)
+def test_a_running_server_is_visited_again_only_if_something_would_change(renew, given, planned, installing):
+    assert renew(inspection={"running": True, "planned": planned}, **given)["installing"] == installing
 
 
 def test_a_pending_change_of_address_is_not_applied(renew):
