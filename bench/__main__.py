@@ -1,12 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """The server's benchmark: local clusters of three servers, with TLS, fdatasync and values of 1 KiB.
 
-As in production, the servers run from the installed wheel on the system's Python. `wrk -t1` generates the load on the
-same machine, so compare ratios within one run. If BAO_BIN is the path of an OpenBao or Vault binary, the measurements
+As in production, the servers run from the installed wheel, on this Python. `wrk -t1` generates the load on the same
+machine, so compare ratios within one run. If BAO_BIN is the path of an OpenBao or Vault binary, the measurements
 alternate between holdfast and that product. VAULT_BENCHMARK may name HashiCorp's vault-benchmark program, which opens
-port 2112 on all addresses unless it is built otherwise. Each part's results are stored as JSON when it ends, and a part
-that fails does not stop the others. The tables and charts come from the stored results, including those of parts that
-did not run.
+port 2112 on all addresses unless it is built otherwise. It also runs through HAProxy, if that is installed. Each part's
+results are stored as JSON when it ends, and a part that fails does not stop the others. The tables and charts come from
+the stored results, including those of parts that did not run.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from bench import charts, report
 from bench.bench import ROOT
 from bench.parts import PARTS, Run
 from bench.programs import installed
-from bench.results import OTHER, OURS, Part, Results, store
+from bench.results import OTHER, OURS, VAULT_BENCHMARK, Part, Results, store
 
 
 def _positive(text: str) -> int:
@@ -45,6 +45,7 @@ def _options() -> argparse.Namespace:
     add("--seconds", type=_positive, default=5, help="the length of one round of load, after the warm-up")
     add("--rounds", type=_positive, default=3, help="how often each side is measured")
     add("--only", default=",".join(PARTS), help="the parts to run: %(default)s")
+    add("--workloads", default=",".join(VAULT_BENCHMARK), help="for the part vault-benchmark: %(default)s")
     add("--secrets", type=_positive, default=100_000, help="the number of secrets for the part snapshot")
     add("--sizes", type=_sizes, default="1000,10000,100000,1000000", help="for the part scale: %(default)s")
     add("--limit", type=_positive, help="stop after this many seconds, and report what has been measured")
@@ -55,6 +56,8 @@ def _options() -> argparse.Namespace:
     options = parser.parse_args()
     if unknown := set(options.only.split(",")) - PARTS.keys():
         parser.error(f"there is no part {min(unknown)!r}; choose from {', '.join(PARTS)}")
+    if unknown := set(options.workloads.split(",")) - set(VAULT_BENCHMARK):
+        parser.error(f"there is no workload {min(unknown)!r}; choose from {', '.join(VAULT_BENCHMARK)}")
     if not options.report and shutil.which("wrk") is None:
         parser.error("wrk is missing: apt-get install wrk")
     for program in (options.program, os.environ.get("BAO_BIN"), os.environ.get("VAULT_BENCHMARK")):
@@ -91,6 +94,7 @@ def _measure(options: argparse.Namespace) -> bool:
         store(options.results, name, Part(about, errors=["the run ended before this part"]))
     with tempfile.TemporaryDirectory() as folder:
         run = Run(Path(folder), programs, options.seconds, options.rounds, options.secrets, options.sizes)
+        run.workloads = options.workloads.split(",")
         try:
             for name, part in parts.items():
                 started = time.monotonic()

@@ -28,10 +28,11 @@ WARM_UP = 1  # Seconds of unmeasured load, during which connections open and cac
 
 
 def certificate(folder: Path) -> tuple[Path, Path]:
-    """Create a self-signed certificate for 127.0.0.1. Return the paths of the certificate and its key."""
+    """Create a self-signed certificate for 127.0.0.1 and the manual's load balancer. Return its path and its key's."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "bench")])
     now = datetime.datetime.now(datetime.UTC)
+    names = [x509.IPAddress(ipaddress.ip_address("127.0.0.1")), x509.DNSName("vault.example.com")]
     built = (
         x509.CertificateBuilder()
         .subject_name(name)
@@ -40,7 +41,7 @@ def certificate(folder: Path) -> tuple[Path, Path]:
         .serial_number(x509.random_serial_number())
         .not_valid_before(now - datetime.timedelta(minutes=5))
         .not_valid_after(now + datetime.timedelta(days=1))
-        .add_extension(x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address("127.0.0.1"))]), False)
+        .add_extension(x509.SubjectAlternativeName(names), False)
         .add_extension(x509.BasicConstraints(ca=True, path_length=None), True)
         .sign(key, hashes.SHA256())
     )

@@ -22,6 +22,8 @@ _CLIENTS = 4
 _READ_PATH = "secret/data/0"
 # The settings of the vault-benchmark workloads that do not use its defaults.
 _SETTINGS = {
+    "kvv1_read": "numkvs = 100",  # Writing the usual 1,000 would take longer than the measurement.
+    "kvv2_read": "numkvs = 100",
     "cubbyhole_read": 'path = "secret"',
     "approle_auth with batch tokens": 'role {\ntoken_type = "batch"\n}',
 }
@@ -87,22 +89,23 @@ def reconnecting(cluster: ProgramCluster, authority: Path, visit: Visit, seconds
 
 
 def vault_benchmark(
-    program: str, cluster: ProgramCluster, authority: Path, workload: str, seconds: int, keeps_connections: bool
+    program: str, cluster: ProgramCluster, url: str, workload: str, seconds: int, keeps_connections: bool
 ) -> float:
-    """Return the requests per second of one workload at the leader. Raise RuntimeError if a request fails."""
+    """Return the requests per second of one workload at `url`. Raise RuntimeError if a request fails."""
+    assert cluster.tls
+    certificate, key = cluster.tls  # It is self-signed.
     kind = workload.split()[0]
     config = _SETTINGS.get(workload, "")
     environment = {
         "HOME": str(cluster.folder),
-        "VAULT_ADDR": cluster.leader().address,
+        "VAULT_ADDR": url,
         "VAULT_TOKEN": cluster.token,
-        "VAULT_CACERT": str(authority),
+        "VAULT_CACERT": str(certificate),
     }
     if keeps_connections:  # Vault's client keeps one idle connection more than this, and there are ten workers.
         environment["GOMAXPROCS"] = "10"
-    if kind == "cert_auth" and cluster.tls:  # By default, it invents a CA, which no listener can trust beforehand.
-        certificate, key = cluster.tls
-        config = f"certificate = {json.dumps(authority.read_text())}"
+    if kind == "cert_auth":  # By default, it invents a CA, which no listener can trust beforehand.
+        config = f"certificate = {json.dumps(certificate.read_text())}"
         environment |= {"VAULT_CLIENT_CERT": str(certificate), "VAULT_CLIENT_KEY": str(key)}
     settings = cluster.folder / "workload.hcl"
     settings.write_text(f'test "{kind}" "only" {{\nweight = 100\nconfig {{\n{config}\n}}\n}}\n')

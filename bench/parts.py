@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import contextlib
-import itertools
 import os
 import shutil
 import socket
@@ -14,11 +13,11 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bench import clients, snapshots
+from bench import clients, haproxy, snapshots
 from bench.bench import KEYS, Server, accepted, certificate, load, memory, processor_time, secret, wait_for
 from bench.outages import outage
 from bench.programs import ProgramCluster
-from bench.results import AUDITED, KEPT_CONNECTIONS, LEASED, LOAD, OURS, VAULT_BENCHMARK, Part, Workload
+from bench.results import AUDITED, HAPROXY, KEPT_CONNECTIONS, LEASED, LOAD, OURS, VAULT_BENCHMARK, Part, Workload
 
 _KV1, _KV2 = "kv1/", "secret/data/"
 
@@ -35,6 +34,7 @@ class Run:
         self.rounds = rounds
         self.secrets = secrets
         self.sizes = sizes
+        self.workloads: Sequence[str] = VAULT_BENCHMARK
         self._tls = certificate(folder)
         self.authority = self._tls[0]  # The certificate is self-signed.
         self._clusters: dict[str, ProgramCluster] = {}
@@ -59,6 +59,8 @@ class Run:
         """Return the cluster of each side, with a mount for each version of KV."""
         for side in self.programs.keys() - self._clusters.keys():
             cluster = self._clusters[side] = self._stack.enter_context(self.empty(side))
+            if side == OURS:
+                cluster.listener = haproxy.LISTENER
             cluster.build().mount()
             accepted(cluster.leader(), "sys/mounts/kv1", {"type": "kv"})
         return self._clusters
@@ -181,25 +183,34 @@ def _clusters_for(run: Run, workload: str) -> Iterator[dict[str, ProgramCluster]
         yield clusters
 
 
-def vault_benchmark(run: Run, part: Part, workloads: Sequence[str] = VAULT_BENCHMARK) -> None:
+def vault_benchmark(run: Run, part: Part) -> None:
     """Measure the workloads of HashiCorp's vault-benchmark, if VAULT_BENCHMARK names that program."""
     program = shutil.which(os.environ.get("VAULT_BENCHMARK", ""))
     if not program:
         print("vault-benchmark is skipped, because VAULT_BENCHMARK is not set", flush=True)
         return
-    for workload in workloads:
-        with _clusters_for(run, workload) as clusters:
-            for keeps_connections, side in itertools.product((False, True), run.turns()):
-                name = f"{workload}, {KEPT_CONNECTIONS}" if keeps_connections else workload
-                _settle(list(clusters.values()))
-                try:
-                    rate = clients.vault_benchmark(
-                        program, clusters[side], run.authority, workload, run.seconds, keeps_connections
-                    )
-                except RuntimeError as error:
-                    part.errors.append(f"one round of {name} is left out for {side}: {error}")
-                    continue
-                part.add(name, side, rate)
+    if not haproxy.PROGRAM:
+        print("HAProxy is left out, because it is not installed", flush=True)
+    for workload in run.workloads:
+        with _clusters_for(run, workload) as clusters, contextlib.ExitStack() as stack:
+            # Each variant has a side, a name for its samples, and a URL.
+            variants = [(side, workload, cluster.leader().address) for side, cluster in clusters.items()]
+            variants.append((OURS, f"{workload}, {KEPT_CONNECTIONS}", clusters[OURS].leader().address))
+            if haproxy.PROGRAM and workload != "cert_auth":
+                url = stack.enter_context(haproxy.in_front_of(clusters[OURS]))
+                variants.append((OURS, f"{workload}, {HAPROXY}", url))
+            for number in range(run.rounds):
+                for side, name, url in variants[:: -1 if number % 2 else 1]:
+                    _settle(list(clusters.values()))
+                    keeps_connections = name.endswith(KEPT_CONNECTIONS)
+                    try:
+                        rate = clients.vault_benchmark(
+                            program, clusters[side], url, workload, run.seconds, keeps_connections
+                        )
+                    except RuntimeError as error:
+                        part.errors.append(f"one round of {name} is left out for {side}: {error}")
+                        continue
+                    part.add(name, side, rate)
     run.close()  # Its mounts and tokens would slow the later parts.
 
 

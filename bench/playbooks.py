@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A benchmark of the playbooks' run times.
 
-It builds a cluster, builds it again, adds two servers, restarts all servers and removes them. The first build includes
-building the server's archive, so pip needs its index; pip's own cache stays in use.
+It builds a cluster, adds two servers, restarts all servers and removes them. The first build includes building the
+server's archive, so pip needs its index; pip's own cache stays in use. After it, a ping, an unchanged build and status
+take turns.
+
+The local cluster is that of `make cluster`, so it always begins with three servers.
 
 With --base, that commit and this checkout take turns at each step. Each side has its own playbooks and ansible.cfg, and
 both use the same Ansible and inventory.
@@ -36,9 +39,9 @@ from typing import Any, NamedTuple
 
 from bench import playbooks_ssh
 from bench.delay import delayed
-from bench.playbooks_cluster import ANSIBLE_PLAYBOOK, SSHD, Cluster, StepError, port
+from bench.playbooks_cluster import ANSIBLE_PLAYBOOK, LOCAL_SERVERS, SSHD, Cluster, LocalCluster, StepError, port
 from bench.playbooks_processes import INTERRUPTS, killing_descendants
-from bench.playbooks_report import SIDES, STEPS, Result, growth, medians, profile
+from bench.playbooks_report import REPEATED, SIDES, STEPS, Result, growth, medians, pings, profile
 
 ROOT = Path(__file__).resolve().parents[1]
 PLACE = ROOT / ".state" / "bench"
@@ -87,26 +90,33 @@ def clusters(sides: dict[str, Side], transport: str, servers: int) -> Iterator[d
         stack.enter_context(killing_descendants())
         sshd = (loopback("checkout"), port(0, SSHD))
         login = playbooks_ssh.start(folder / "ssh", sshd) if transport == "ssh" else None
-        found = {
-            name: Cluster(side.checkout, folder / name, loopback(name), login, side.variables)
-            for name, side in sides.items()
-        }
-        for cluster in found.values():
-            cluster.prepare(servers)
+        found: dict[str, Cluster] = {}
+        for name, side in sides.items():
             if login:
-                stack.enter_context(delayed(cluster.routes(servers, sshd), ROUND_TRIP_S))
+                found[name] = Cluster(side.checkout, folder / name, loopback(name), login, side.variables)
+                stack.enter_context(delayed(found[name].routes(servers, sshd), ROUND_TRIP_S))
+            else:
+                found[name] = LocalCluster(side.checkout, folder / name, "127.0.0.1", variables=side.variables)
+            found[name].prepare(servers)
         yield found
 
 
+def sequence(steps: Sequence[str], pairs: int) -> list[tuple[str, int]]:
+    """Return the steps of a round in their order, each with the number of its repetition."""
+    repeated = [(step, pair) for pair in range(pairs) for step in REPEATED if step in steps]
+    later = [(step, 0) for step in STEPS if step in steps and step not in ("build", *REPEATED)]
+    return [("build", 0), *repeated, *later]
+
+
 def measure(
-    sides: dict[str, Side], transport: str, size: int, number: int, steps: Sequence[str], logs: Path
+    sides: dict[str, Side], transport: str, size: int, number: int, steps: Sequence[tuple[str, int]], logs: Path
 ) -> Generator[Result, None, None]:
     """Yield the results of round `number` on new clusters. The first build always runs, since the others need it."""
     # The checkout starts the first round, so that cold caches never count in its favour.
     order = sorted(sides, reverse=number % 2 == 1)
     servers = size
     with clusters(sides, transport, size + ADDED_SERVERS) as found:
-        for step in (step for step in STEPS if step == "build" or step in steps):
+        for step, pair in steps:
             servers += ADDED_SERVERS if step == "grow" else 0
             for side in order:
                 log = logs / f"{transport}-{size}-{number}-{step}-{side}.log"
@@ -114,7 +124,7 @@ def measure(
                     figures = found[side].run(step, servers, log)
                 except StepError as error:
                     raise StepError(f"{STEPS[step].title}, {side}: {error}\nThe output is in {log}") from None
-                yield Result(side, transport, size, number, step, servers, **figures)
+                yield Result(side, transport, size, number, step, servers, pair=pair, **figures)
 
 
 def sides_of(options: argparse.Namespace) -> dict[str, Side]:
@@ -132,12 +142,13 @@ def run(options: argparse.Namespace, results: list[Result], file: Path) -> bool:
     sides = sides_of(options)
     logs, succeeded, skipped = file.with_suffix(""), True, set()
     logs.mkdir()
+    steps = sequence(options.steps, options.pairs)
     for number, transport, size in itertools.product(range(1, options.rounds + 1), options.transports, options.sizes):
-        if transport in skipped:
+        if transport in skipped or (transport == "local" and size != LOCAL_SERVERS):
             continue
         label = f"round {number} of {options.rounds}, {transport}, from {size} servers"
         try:
-            with contextlib.closing(measure(sides, transport, size, number, options.steps, logs)) as measured:
+            with contextlib.closing(measure(sides, transport, size, number, steps, logs)) as measured:
                 for result in measured:
                     results.append(result)
                     saved = {"base": options.base, "results": [dataclasses.asdict(each) for each in results]}
@@ -159,23 +170,33 @@ def run(options: argparse.Namespace, results: list[Result], file: Path) -> bool:
     return succeeded
 
 
-def _positive(text: str) -> int:
+def positive(text: str) -> int:
     if not text.isdecimal() or int(text) < 1:
         raise argparse.ArgumentTypeError(f"{text!r} is not a positive number")
     return int(text)
 
 
-def _sizes(text: str) -> list[int]:
-    return sorted({_positive(part) for part in text.split(",")})
+def sizes(text: str) -> list[int]:
+    return sorted({positive(part) for part in text.split(",")})
 
 
-def _some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
+def some_of(known: Sequence[str]) -> Callable[[str], list[str]]:
     def parse(text: str) -> list[str]:
         if unknown := [part for part in text.split(",") if part not in known]:
             raise argparse.ArgumentTypeError(f"{unknown[0]!r} is not one of {','.join(known)}")
         return [name for name in known if name in text.split(",")]
 
     return parse
+
+
+def begin() -> None:
+    """Check for Ansible, make the signals that end this process raise KeyboardInterrupt, and create PLACE."""
+    if not ANSIBLE_PLAYBOOK.exists():
+        raise SystemExit(f"{ANSIBLE_PLAYBOOK} is missing: run `make venv`, and use .venv/bin/python")
+    for number in INTERRUPTS:
+        if number == signal.SIGINT or signal.getsignal(number) != signal.SIG_IGN:  # nohup ignores SIGHUP.
+            signal.signal(number, signal.default_int_handler)
+    PLACE.mkdir(parents=True, exist_ok=True)
 
 
 def main() -> int:
@@ -186,18 +207,14 @@ def main() -> int:
     parser.add_argument("--base", help="a commit, or the directory of a checkout, to compare with")
     parser.add_argument("--release", help="a release file of OpenBao or Vault, to install instead of holdfast")
     parser.add_argument("--fast-timers", action="store_true", help="compare short timers with the default ones")
-    parser.add_argument("--sizes", type=_sizes, default="3,9", help="servers at the first build (default: %(default)s)")
+    parser.add_argument("--sizes", type=sizes, default="3,9", help="servers at the first build (default: %(default)s)")
     for name, known in (("transports", TRANSPORTS), ("steps", tuple(STEPS))):
-        parser.add_argument(f"--{name}", type=_some_of(known), default=",".join(known), help="some of %(default)s")
-    parser.add_argument("--rounds", type=_positive, default=1, help="repetitions (default: %(default)s)")
+        parser.add_argument(f"--{name}", type=some_of(known), default=",".join(known), help="some of %(default)s")
+    parser.add_argument("--rounds", type=positive, default=1, help="repetitions (default: %(default)s)")
+    parser.add_argument("--pairs", type=positive, default=5, help="turns of the ping (default: %(default)s)")
     parser.add_argument("--profile", action="store_true", help="print the seconds per task, and keep the logs")
     options = parser.parse_args()
-    if not ANSIBLE_PLAYBOOK.exists():
-        raise SystemExit(f"{ANSIBLE_PLAYBOOK} is missing: run `make venv`, and use .venv/bin/python")
-    for number in INTERRUPTS:
-        if number == signal.SIGINT or signal.getsignal(number) != signal.SIG_IGN:  # nohup ignores SIGHUP.
-            signal.signal(number, signal.default_int_handler)
-    PLACE.mkdir(parents=True, exist_ok=True)
+    begin()
     file = PLACE / f"playbooks-{time.strftime('%Y%m%dT%H%M%S')}-{os.getpid()}.json"
     results: list[Result] = []
     try:
@@ -205,7 +222,7 @@ def main() -> int:
     except KeyboardInterrupt:
         print("\nInterrupted. These are the results so far.")
         code = 130
-    for table in filter(None, (medians(results), growth(results))):
+    for table in filter(None, (medians(results), pings(results), growth(results))):
         print("\n".join(["", *table]))
     if results:
         print(f"\nThe raw results are in {file}")

@@ -21,10 +21,12 @@ STEPS = {
     "build": Step("first build", "playbooks/build.yml"),
     "ping": Step("play with one ping", str(Path(__file__).resolve().with_name("ping.yml"))),
     "unchanged": Step("build that changes nothing", "playbooks/build.yml"),
+    "status": Step("status", "playbooks/status.yml"),
     "grow": Step("grow by two", "playbooks/grow.yml"),
     "restart": Step("rolling restart", "playbooks/rolling_restart.yml"),
     "clean": Step("removal", "playbooks/clean.yml"),
 }
+REPEATED = ("ping", "unchanged", "status")
 SIDES = ("base", "checkout")
 MISSING = "-"
 
@@ -42,6 +44,7 @@ class Result:
     seconds: float
     lines: int
     tasks: list[dict[str, Any]]
+    pair: int = 0  # The repetition of the step within its round.
 
 
 def medians(results: Sequence[Result]) -> list[str]:
@@ -66,7 +69,18 @@ def medians(results: Sequence[Result]) -> list[str]:
         )
     times = ["base, s", "checkout, s", "ratio"] if compared else ["seconds"]
     counts = [f"{figure}, base / checkout" if compared else figure for figure in ("lines", "tasks")]
-    return _table(["step", "transport", "servers", *times, *counts], rows)
+    return table(["step", "transport", "servers", *times, *counts], rows)
+
+
+def pings(results: Sequence[Result]) -> list[str]:
+    """Return the table of the repeated steps, as multiples of the ping before each."""
+    rows = []
+    for (transport, size, side), runs in _groups(results, "transport", "size", "side").items():
+        steps = _groups(runs, "step")
+        if ("ping",) in steps:
+            ratios = [_ratio(steps["ping",], steps.get((step,), ())) for step in REPEATED[1:]]
+            rows.append([transport, str(size), side, *ratios])
+    return table(["transport", "servers", "side", *(f"{STEPS[step].title}, in pings" for step in REPEATED[1:])], rows)
 
 
 def growth(results: Sequence[Result]) -> list[str]:
@@ -81,7 +95,7 @@ def growth(results: Sequence[Result]) -> list[str]:
             cells = [f"{factor:.2f}" for factor in factors]
             rows.append([STEPS[step].title, transport, side, servers, *cells])
     heading = ["growth of", "transport", "side", "servers", "time", "lines", "tasks"]
-    return _table(heading, rows)
+    return table(heading, rows)
 
 
 def profile(result: Result) -> list[str]:
@@ -93,7 +107,7 @@ def profile(result: Result) -> list[str]:
     rows = [(sum(times), str(len(times)), name) for name, times in groups.items()]
     rows.append((result.seconds - sum(row[0] for row in rows), MISSING, "(Ansible's start, exit and loading of plays)"))
     cells = [[f"{seconds:.2f}", runs, name] for seconds, runs, name in sorted(rows, reverse=True)]
-    return _table(["seconds", "runs", "task"], cells)
+    return table(["seconds", "runs", "task"], cells)
 
 
 def _groups(results: Iterable[Result], *fields: str) -> dict[tuple[Any, ...], list[Result]]:
@@ -108,9 +122,11 @@ def _median(runs: Sequence[Result], figure: str) -> float:
 
 
 def _ratio(base: Sequence[Result], checkout: Sequence[Result]) -> str:
-    ratios = [new.seconds / old.seconds for old in base for new in checkout if old.round == new.round]
+    earlier = {(run.round, run.pair): run.seconds for run in base}
+    ratios = [run.seconds / earlier[run.round, run.pair] for run in checkout if (run.round, run.pair) in earlier]
     return f"{statistics.median(ratios):.3f}" if ratios else MISSING
 
 
-def _table(heading: list[str], rows: list[list[str]]) -> list[str]:
+def table(heading: list[str], rows: list[list[str]]) -> list[str]:
+    """Return the lines of a Markdown table, or none if it has no rows."""
     return [f"| {' | '.join(cells)} |" for cells in (heading, ["---"] * len(heading), *rows)] if rows else []

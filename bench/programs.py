@@ -11,19 +11,11 @@ from pathlib import Path
 
 from bench.bench import ROOT, Server, ServerGroup
 
-_PLACE = ROOT / ".state" / "bench" / "installed"
+_PLACE = ROOT / ".state" / "bench" / f"installed-{sys.implementation.cache_tag}"
 
 
 def installed() -> Path:
-    """Install this checkout's wheel for the system's Python with pip, which compiles it. Return the program's path."""
-    python = shutil.which("python3", path="/usr/bin:/bin") or sys.executable
-    known = [python, "-c", "import sys, ensurepip; sys.exit(sys.version_info < (3, 11))"]
-    if subprocess.run(known, capture_output=True).returncode:
-        print(
-            f"{python} is older than 3.11 or has no venv module: {sys.executable} is used, which may be slower",
-            flush=True,
-        )
-        python = sys.executable
+    """Install this checkout's wheel for this Python with pip, which compiles it. Return the program's path."""
     pip = [str(_PLACE / "venv" / "bin" / "python"), "-m", "pip", "--quiet", "--disable-pip-version-check"]
     shutil.rmtree(_PLACE / "wheel", ignore_errors=True)
     build = [
@@ -41,7 +33,7 @@ def installed() -> Path:
     (wheel,) = (_PLACE / "wheel").glob("*.whl")
     if not (_PLACE / "ready").exists():
         shutil.rmtree(_PLACE / "venv", ignore_errors=True)
-        subprocess.run([python, "-m", "venv", str(_PLACE / "venv")], check=True)
+        subprocess.run([sys.executable, "-m", "venv", str(_PLACE / "venv")], check=True)
     subprocess.run([*pip, "install", str(wheel)], check=True)
     subprocess.run([*pip, "install", "--force-reinstall", "--no-deps", str(wheel)], check=True)
     (_PLACE / "ready").touch()

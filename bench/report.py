@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from bench.results import (
     AUDITED,
+    HAPROXY,
     KEPT_CONNECTIONS,
     LEASED,
     LOAD,
@@ -34,14 +35,24 @@ def _table(heading: Sequence[str], rows: Sequence[Sequence[str]]) -> list[str]:
     return [lines[0], "|---" * len(heading) + "|", *lines[1:], ""]
 
 
-def _rates(results: Results, title: str, names: Sequence[str], variant: str = "") -> list[str]:
-    """Return a table of rates. Its last ratio is that of a `variant` of each workload, or else of processor time."""
-    heading = [title, OURS, results.other, "Ratio", f"Ratio {variant or 'of processor time'}"]
+def _rate_cells(results: Results, name: str) -> list[str]:
+    return [name, *(figure(results.median(name, side)) for side in (OURS, OTHER)), figure(results.ratio(name))]
+
+
+def _rates(results: Results, title: str, names: Sequence[str]) -> list[str]:
+    rows = [[*_rate_cells(results, name), figure(results.ratio(f"{name}, µs"))] for name in names]
+    return _table([title, OURS, results.other, "Ratio", "Ratio of processor time"], rows)
+
+
+def _vault_benchmark(results: Results) -> list[str]:
+    """Return the table of vault-benchmark. All ratios are to the other product's one, direct rate."""
+    variants = (HAPROXY, KEPT_CONNECTIONS)
     rows = []
-    for name in names:
-        rates = [figure(results.median(name, side)) for side in (OURS, OTHER)]
-        rows.append([name, *rates, figure(results.ratio(name)), figure(results.ratio(f"{name}, {variant or 'µs'}"))])
-    return _table(heading, rows)
+    for name in VAULT_BENCHMARK:
+        ratios = [figure(results.ratio(f"{name}, {variant}", name)) for variant in variants]
+        rows.append([*_rate_cells(results, name), *ratios])
+    heading = ["Requests per second of vault-benchmark", OURS, results.other, "Ratio"]
+    return _table([*heading, *(f"Ratio {variant}" for variant in variants)], rows)
 
 
 def _operations(results: Results) -> list[str]:
@@ -90,7 +101,7 @@ def markdown(results: Results) -> str:
     """Return all tables, followed by where each part's figures come from and what failed."""
     lines = _rates(results, "Requests per second", [work.name for work in (LEASED, *LOAD, *AUDITED)])
     lines += _rates(results, "New connections per second", [NEW_CONNECTION, LOGIN_AND_READ])
-    lines += _rates(results, "Requests per second of vault-benchmark", VAULT_BENCHMARK, KEPT_CONNECTIONS)
+    lines += _vault_benchmark(results)
     lines += [*_operations(results), *_snapshots(results), *_scale(results)]
     for about in dict.fromkeys(part.about for part in results.parts.values()):
         lines.append(f"{', '.join(name for name, part in results.parts.items() if part.about == about)}: {about}")

@@ -53,6 +53,7 @@ LEASED = dataclasses.replace(LOAD[0], condition=", `lease_reads`")
 NEW_CONNECTION = "Connect, read one secret"
 LOGIN_AND_READ = "Connect, log in with AppRole, read one secret"
 KEPT_CONNECTIONS = "with kept connections"
+HAPROXY = "behind HAProxy"
 VAULT_BENCHMARK = (
     "kvv2_read",
     "kvv1_read",
@@ -107,9 +108,9 @@ class Results:
         values = self._samples.get(measure, {}).get(side)
         return statistics.median(values) if values else None
 
-    def ratio(self, measure: str) -> float | None:
+    def ratio(self, measure: str, other_measure: str = "") -> float | None:
         """Return holdfast's median divided by the other product's, or None if either is missing."""
-        ours, other = self.median(measure, OURS), self.median(measure, OTHER)
+        ours, other = self.median(measure, OURS), self.median(other_measure or measure, OTHER)
         return ours / other if ours is not None and other else None
 
     def sizes(self) -> list[int]:

@@ -13,6 +13,8 @@ import typing as t
 import pytest
 from framework import ROOT
 
+from tools import local_make
+
 
 def load(name: str) -> t.Any:
     with pytest.MonkeyPatch.context() as patch:
@@ -84,16 +86,23 @@ def test_the_profile_accounts_for_the_whole_run() -> None:
     ]
 
 
-@pytest.mark.parametrize(
-    ("login", "connection", "installations"), [(None, "local", 1), ({"ansible_user": "me"}, "ssh", 11)]
-)
-def test_only_local_servers_share_an_installation(
-    tmp_path: pathlib.Path, login: dict[str, str] | None, connection: str, installations: int
-) -> None:
-    inventory = clusters.Cluster(ROOT, tmp_path, "127.0.0.1", login).inventory(11)["all"]
+def test_a_step_is_compared_with_the_ping_of_its_own_turn() -> None:
+    runs = [result("checkout", seconds, step="ping", pair=pair) for pair, seconds in enumerate((1, 4, 2))]
+    runs += [result("checkout", seconds, step="unchanged", pair=pair) for pair, seconds in enumerate((9, 6, 2))]
+    assert report.pings(runs)[-1] == "| ssh | 3 | checkout | 1.500 | - |"
+
+
+def test_the_local_cluster_is_that_of_make_cluster(tmp_path: pathlib.Path) -> None:
+    cluster = clusters.LocalCluster(ROOT, tmp_path, "127.0.0.1")
+    assert cluster.inventory_options(3)[:2] == ["-i", local_make.THREE_SERVERS]
+    assert cluster.inventory_options(5)[:2] == ["-i", local_make.FIVE_SERVERS]
+
+
+def test_each_remote_server_has_its_own_installation_and_ports(tmp_path: pathlib.Path) -> None:
+    inventory = clusters.Cluster(ROOT, tmp_path, "127.0.0.1", {"ansible_user": "me"}).inventory(11)["all"]
     hosts = inventory["children"]["holdfast"]["hosts"].values()
-    assert inventory["vars"]["ansible_connection"] == connection
-    assert len({host["holdfast_node_prefix"] for host in hosts}) == installations
+    assert inventory["vars"]["ansible_connection"] == "ssh"
+    assert len({host["holdfast_node_prefix"] for host in hosts}) == 11
     assert len({host[f"holdfast_node_{name}listen_address"] for host in hosts for name in ("", "cluster_")}) == 22
 
 
