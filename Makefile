@@ -48,6 +48,9 @@ unexport VAULT_TOKEN BAO_TOKEN VAULT_CACERT BAO_CACERT
 $(PLAYBOOK_TARGETS): export HOLDFAST_LOCAL_MAKE := 1
 endif
 
+# Without its cache of compiled code, a playbook needs a fifth longer. Container images often turn that off.
+$(PLAYBOOK_TARGETS): export PYTHONDONTWRITEBYTECODE :=
+
 # Look for PYTHON before .venv is added to PATH, because that has programs of the same names.
 PYTHON_PATH := $(or $(shell command -v "$(PYTHON)"),$(PYTHON))
 
@@ -450,6 +453,7 @@ ifdef BASE
 else
 	$(WITH_BUILD_CONSTRAINTS) $(BIN)/python -m bench
 	$(BIN)/python -m bench.playbooks
+	$(BIN)/python -m bench.floors
 	$(BIN)/python -m bench.conversion
 	$(BIN)/python -m bench.bulk
 	$(BIN)/python -m bench.engines

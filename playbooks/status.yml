@@ -38,8 +38,24 @@
         ansible_ssh_timeout: 3
       when: inventory_hostname in holdfast_plan.inspecting
 
-    - name: Show the cluster
-      ansible.builtin.import_tasks: tasks/show.yml
+    # These are the tasks of tasks/show.yml that apply here. Ansible would start a process to skip each of the others.
+    - name: Diagnose the cluster
+      block:
+        - name: Let a failure reach the rescue on all hosts
+          block:
+            - name: Read the state of the cluster
+              holdfast.raft.cluster_plan:
+                step: show
+              register: _hf_summary
+              run_once: true
+      rescue:
+        - name: Fail with the errors in the logs
+          ansible.builtin.import_tasks: tasks/fail.yml
+
+    - name: Show the cluster, and what to do next
+      ansible.builtin.debug:
+        msg: "{{ _hf_summary.summary }}"
+      run_once: true
 
     - name: Fail when something is wrong
       ansible.builtin.assert:

@@ -16,6 +16,12 @@ description:
   - With C(holdfast_local_dir), the playbooks and the role C(holdfast_node) run a test cluster on the controller. This
     lookup returns the directories, addresses and other settings that they then use for the current host.
   - Variables that you have set yourself are left out. Without C(holdfast_local_dir), the result is empty.
+# Without an option, Ansible would parse this text again at each call.
+options:
+  _terms:
+    description: The lookup takes no terms, and ignores any.
+    type: list
+    elements: str
 """
 
 EXAMPLES = r"""

@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import contextlib
 import importlib
+import ssl
 
 from ansible.errors import AnsibleError
-from ansible.plugins.loader import filter_loader, lookup_loader, test_loader
+from ansible.plugins.loader import connection_loader, filter_loader, lookup_loader, test_loader
 
 from .forked import PACKAGES, can_fork
 
-# These run for each server.
-MODULES = ("raft_gate", "raft_join", "raft_unseal")
+# The modules that the playbooks run in a fork for each server. The last one forks only on a local host.
+MODULES = ("raft_gate", "raft_join", "raft_unseal", "raft_host_info")
 
 
 def preload() -> None:
@@ -23,12 +24,19 @@ def preload() -> None:
     if can_fork():
         with contextlib.suppress(ImportError):  # The first module that needs it reports that.
             importlib.import_module("requests")
-    for name in MODULES:
-        importlib.import_module(f"{PACKAGES['holdfast.raft']}.{name}")
+    ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # The first context of a process makes OpenSSL load its algorithms.
     # A filter or test loads the others of its file. Outside a run, as in a linter, the loaders know no collections.
     with contextlib.suppress(AnsibleError, KeyError, ValueError):
         filter_loader.get("ansible.builtin.combine")
         filter_loader.get("holdfast.raft.flag")
+        connection_loader.get("ansible.builtin.local", class_only=True)
         test_loader.get("ansible.builtin.changed")
         lookup_loader.get("ansible.builtin.env", class_only=True)
         lookup_loader.get("holdfast.raft.local_defaults", class_only=True)
+
+
+def preload_module(action: str) -> None:
+    """Import the module of a task that is about to start, if it is one of MODULES."""
+    collection, _dot, name = action.rpartition(".")
+    if collection == "holdfast.raft" and name in MODULES:
+        importlib.import_module(f"{PACKAGES[collection]}.{name}")

@@ -44,7 +44,8 @@ class RunInputs:
     still in the play, which are fewer than the group with --limit. `initial_hosts` lists the hosts that the play
     started with. `result` is the result of the task that the step follows. `used_overrides` collects the checks that
     the step has overridden. `as_written` returns a host's variables without evaluating or decrypting them.
-    `import_names` are the variables that the import of the playbook sets for all hosts.
+    `import_names` are the variables that the import of the playbook sets for all hosts. `has_checked_hosts` says that
+    an earlier step has validated the variables of the wanted hosts, which is slow.
     """
 
     playbook: Playbook[RunInputs]
@@ -59,6 +60,7 @@ class RunInputs:
     used_overrides: list[Check] = dataclasses.field(default_factory=list)
     as_written: t.Callable[[str], Variables] = lambda _host: {}
     import_names: t.Collection[str] = ()
+    has_checked_hosts: bool = False
     is_from_inventory: t.Callable[[str], bool] = lambda _name: False
     shares_config: t.Callable[[str], bool] = lambda _host: False  # See `TaskVariables.shares_config`.
     unseen_settings: t.Callable[[RunInputs], str] = lambda _inputs: ""  # Describes those that an import does not get.
@@ -175,6 +177,8 @@ class RunInputs:
     @functools.cached_property
     def members(self) -> dict[str, Member]:
         """Return the server of each wanted host. Raise AnsibleFilterError if a host has invalid variables."""
+        if self.has_checked_hosts:
+            return {host: Member.of(host, self.hostvars[host], settings={}) for host in self.wanted}
         if not self.playbook.is_urgent:
             for host in self.wanted:
                 check_role_only_variables(host, self.hostvars[host])

@@ -11,11 +11,16 @@ import typing as t
 
 from ansible.plugins.callback import CallbackBase
 
+from .._ansible.bytecode import use_cache
+
 PLAN_ACTION = "holdfast.raft.cluster_plan"
+
+# Ansible imports the callbacks in the order of their names, and before any other plugin.
+use_cache()
 
 
 class Preloader(CallbackBase):  # type: ignore[misc]
-    """Imports the code of a planning step before its worker starts, so that all later workers inherit it."""
+    """Imports the code of a task before its worker starts, so that all later workers inherit it."""
 
     CALLBACK_VERSION = 2.0
     CALLBACK_TYPE = "aggregate"
@@ -25,9 +30,16 @@ class Preloader(CallbackBase):  # type: ignore[misc]
     _playbook_name = ""
 
     def v2_playbook_on_task_start(self, task: t.Any, is_conditional: bool) -> None:
-        if task.action != PLAN_ACTION:
-            return
-        # These would fail on an old ansible-core, which the first play has refused by now.
+        # The imports would fail on an old ansible-core, which the first of our plays has refused by now.
+        # pylint: disable=import-outside-toplevel
+        if task.action == PLAN_ACTION:
+            self._preload_step(task)
+        elif task.action.startswith("holdfast.raft."):
+            from .._ansible.preloading import preload_module
+
+            preload_module(task.action)
+
+    def _preload_step(self, task: t.Any) -> None:
         # pylint: disable=import-outside-toplevel
         from ...module_utils._base.errors import RaftError
         from .declarations import FEATURES, find_playbook, find_step

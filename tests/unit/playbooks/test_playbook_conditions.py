@@ -237,7 +237,7 @@ ORDERS = [
         "holdfast_node absent; assert; close_ports.yml; plan_report; prune_rules.yml; show.yml; fail",
     ),
     ("snapshot", "raft_snapshot; raft_dump; report_snapshot; on_controller file"),
-    ("status", "raft_host_info; show.yml; assert"),
+    ("status", "raft_host_info; show; debug; assert"),
     ("upgrade", "check_product; raft_upgrade preview; snapshot.yml; build.yml; raft_upgrade real"),
     ("steps/check_result", "check_result; debug _hf_report"),
     ("steps/check_successors", "try_successor.yml; check_successors"),

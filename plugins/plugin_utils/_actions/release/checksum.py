@@ -11,8 +11,6 @@ import http.client
 import os
 import re
 
-from ansible.module_utils import urls
-
 from ....module_utils._base.errors import RaftError, os_error_as
 from ....module_utils._base.reading import decode, file_digest
 from . import proxies
@@ -71,7 +69,7 @@ def _listed(url: str, name: str) -> str:
 
     try:
         listing = retrying(attempt)
-    except (OSError, ValueError, http.client.HTTPException, urls.ConnectionError) as exc:
+    except (OSError, ValueError, http.client.HTTPException) as exc:
         reason = getattr(exc, "reason", None) or type(exc).__name__
         raise _error(
             f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself"

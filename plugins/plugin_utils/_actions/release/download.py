@@ -18,7 +18,6 @@ import time
 import typing as t
 from urllib.parse import unquote, urlsplit
 
-from ansible.module_utils import urls
 from ansible.utils.display import Display
 
 from ....module_utils._base import durable
@@ -267,7 +266,7 @@ def _transfer(url: str, stream: t.BinaryIO, limit: int, advice: str) -> str:
         digest = retrying(lambda: _transfer_once(url, stream, limit))
     except http.client.InvalidURL:
         raise ValueError from None  # Its message may quote a part of the password.
-    except (OSError, http.client.HTTPException, urls.ConnectionError) as exc:
+    except (OSError, http.client.HTTPException) as exc:
         reason = getattr(exc, "reason", None) or getattr(exc, "strerror", None) or type(exc).__name__
         error = f"{_redacted(url)} cannot be downloaded ({reason})"
     else:

@@ -7,14 +7,19 @@
 from __future__ import annotations
 
 import typing as t
+import urllib.error
 import urllib.request
-
-from ansible.module_utils import urls
 
 
 def open_url(url: str, **options: t.Any) -> t.Any:
-    """Open a URL like Ansible's function of this name.
+    """Open a URL like Ansible's function of this name, but raise URLError in place of its ConnectionError.
 
     Without proxy variables, urllib would ask macOS for its settings, and that kills a forked process.
     """
-    return urls.open_url(url, use_proxy=bool(urllib.request.getproxies_environment()), **options)
+    # This import is slow, and most runs download nothing.
+    from ansible.module_utils import urls  # pylint: disable=import-outside-toplevel
+
+    try:
+        return urls.open_url(url, use_proxy=bool(urllib.request.getproxies_environment()), **options)
+    except urls.ConnectionError as exc:
+        raise urllib.error.URLError(type(exc).__name__) from None

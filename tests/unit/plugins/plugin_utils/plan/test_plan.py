@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import typing as t
 
 import pytest
@@ -160,3 +161,17 @@ def test_booleans_as_ansible_reads_them(word: object, non_voter: bool) -> None:
 def test_an_invalid_boolean_is_refused() -> None:
     with pytest.raises(AnsibleFilterError, match="holdfast_node_non_voter"):
         run_inputs(hosts={"n1": {"holdfast_node_non_voter": "ja"}}).described()
+
+
+def test_a_later_step_finds_the_same_members_without_evaluating_other_variables() -> None:
+    def template(value: t.Any) -> t.Any:
+        evaluated.append(value)
+        return value
+
+    evaluated: list[str] = []
+    variables = {"holdfast_node_api_addr": "10.0.0.1", "holdfast_snapshot_dir": "/slow"}
+    inputs = run_inputs(hosts={"n1": Templated(variables, template)})
+    members = dataclasses.replace(inputs, has_checked_hosts=True).members
+    assert "/slow" not in evaluated
+    assert members == inputs.members
+    assert "/slow" in evaluated
