@@ -24,7 +24,9 @@ _READ_PATH = "secret/data/0"
 _SETTINGS = {
     "kvv1_read": "numkvs = 100",  # Writing the usual 1,000 would take longer than the measurement.
     "kvv2_read": "numkvs = 100",
+    "kvv2_write": "numkvs = 100",
     "cubbyhole_read": 'path = "secret"',
+    "transit_encrypt with AES": 'keys {\ntype = "aes256-gcm96"\n}',
     "approle_auth with batch tokens": 'role {\ntoken_type = "batch"\n}',
 }
 

@@ -199,7 +199,8 @@ def run(options: argparse.Namespace, rows: list[list[str]]) -> bool:
     with clusters({"checkout": Side(ROOT, {})}, "ssh", options.sizes[-1]) as sides:
         cluster = sides["checkout"]
         for servers in options.sizes:
-            cluster.run("build", servers, LOGS / "preparation.log")
+            built = cluster.run("build", servers, LOGS / "preparation.log")
+            print(f"Building up to {servers} hosts has taken {built['seconds']:.0f} s", flush=True)
             if options.base and "base" not in sides:
                 # Otherwise each side's build would install its own server.
                 cluster.variables["holdfast_node_archive"] = str(next(cluster.folder.glob("cache/*.tar*")))

@@ -59,6 +59,7 @@ VAULT_BENCHMARK = (
     "kvv1_read",
     "cubbyhole_read",
     "transit_encrypt",
+    "transit_encrypt with AES",
     "transit_sign",
     "transit_verify",
     "seal_status",
