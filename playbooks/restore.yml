@@ -271,6 +271,12 @@
           not set: {{ _hf_roles.msg }}
         _hf_roles_failed: "{{ _hf_roles.msg is defined }}"
 
+    - name: Move the snapshot's mounts to the installed versions of their plugins
+      holdfast.raft.cluster_plan:
+        playbook: restore
+        step: move_mounts
+      when: holdfast_plugins | default([], true) | length > 0
+
 - name: Load the restored data on the standbys
   ansible.builtin.import_playbook: steps/reload_standbys.yml
 

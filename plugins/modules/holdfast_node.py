@@ -121,6 +121,15 @@ options:
     type: list
     elements: str
     default: []
+  plugins:
+    description: The plugins of OpenBao 2.6 or later to install and declare, such as V(auth-ldap 0.2.0). The controller
+      downloads and verifies them like a release. An entry can also be a dictionary with C(name), C(version), C(src) and
+      C(checksum), where C(src) is a URL or a file on the controller. A change needs a restart. Only the playbooks move
+      existing mounts to a plugin.
+    type: list
+    elements: raw
+    default: []
+    version_added: 0.11.0
   archive_cache:
     description: The directory on the controller that caches the archives built by V(auto) and downloaded releases.
       In an AWX job, the default is C(release-cache) in C(holdfast_home).
@@ -658,6 +667,7 @@ from ..module_utils._host.network import rules
 from ..module_utils._host.node import identity, options, tls_files, uninstall
 from ..module_utils._host.node.instance import Instance
 from ..module_utils._host.node.lifecycle import Node
+from ..module_utils._host.node.plugin_files import PluginsNeeded
 from ..module_utils._host.node.version import ArchiveNeeded
 
 SPEC = options.SPEC
@@ -701,6 +711,7 @@ def run(module: AnsibleModule) -> Inspection:
         if not controller_inputs.get("playbook_checks_id"):
             waits = state != "planned" and not restarts and instance.service.running() is not None
             identity.check(instance, read_identity, waits)
+        instance.plugins.require(needs_content=not instance.changes.dry or "mounts" in controller_inputs)
         if "mounts" in controller_inputs:
             check_new_version(node, controller_inputs["mounts"])
         elif controller_inputs.get("asks_for_mounts") and node.starts_another_version(restarts):
@@ -747,6 +758,8 @@ def main() -> None:
         module.exit_json(**run(module))
     except ArchiveNeeded as exc:
         module.exit_json(changed=False, archive_for=exc.target)
+    except PluginsNeeded as exc:
+        module.exit_json(changed=False, needs_plugins=exc.digests, processor=platform.machine())
     except NoPython as exc:
         module.fail_json(**progress.failure(str(exc), lacks_python=True))
     except (RaftError, OSError) as exc:

@@ -85,7 +85,7 @@ COMMON = {
 # The page's sections, each with its variables. The names omit the prefix holdfast_.
 TASKS = {
     "Describe the cluster": "cluster_name group service data_dir zone active_zone local_dir proxy",
-    "Choose the software": "release release_mirror release_key release_checksum extras",
+    "Choose the software": "release release_mirror release_key release_checksum plugins extras",
     "Configure the servers": "audit environment firewall",
     "Declare mounts and policies": (
         "config config_prune config_resend config_resend_only config_show_drift config_drift_ignore "
@@ -173,6 +173,7 @@ SHARED = {
         "holdfast_release_checksum": ("str", "The checksum that the release file must have, as C(sha256:CHECKSUM)."),
         "holdfast_home": ("str", "In an AWX job, the directory on the controller that has the cache of releases."),
         "holdfast_extras": ("raw", "The default of C(holdfast_node_extras)."),
+        "holdfast_plugins": ("raw", "The default of C(holdfast_node_plugins)."),
         "holdfast_storage": ("raw", "The default of C(holdfast_node_storage)."),
         "holdfast_postgresql_url": ("raw", "The default of C(holdfast_node_postgresql_url)."),
         "holdfast_postgresql_table": ("raw", "The default of C(holdfast_node_postgresql_table)."),

@@ -79,6 +79,11 @@ class Changes:
         if not _fits(path, owner) or not os.path.isdir(path):
             self.do(f"directory {path}", lambda: _make(path, owner))
 
+    def permissions(self, path: str, owner: Owner) -> None:
+        """Give an existing file this owner and mode."""
+        if not _fits(path, owner):
+            self.do(f"mode of {path}", lambda: _own(path, owner))
+
     def file(self, path: str, content: str, owner: Owner, for_diff: t.Callable[[str], str] | None = None) -> bool:
         """Write `path` atomically, and return whether its content changed.
 

@@ -4,6 +4,7 @@
 holdfast_node_id: "{{ inventory_hostname }}"
 holdfast_node_api_addr: "{{ ansible_host | default(inventory_hostname) }}"
 holdfast_node_extras: "{{ holdfast_extras | default([], true) }}"
+holdfast_node_plugins: "{{ holdfast_plugins | default([], true) }}"
 holdfast_node_storage: "{{ holdfast_storage | default('raft', true) }}"
 holdfast_node_postgresql_url: "{{ holdfast_postgresql_url | default('', true) }}"
 holdfast_node_postgresql_table: "{{ holdfast_postgresql_table | default('openbao_kv_store', true) }}"

@@ -123,6 +123,14 @@ argument_specs:
           as V(aws) or V(postgresql). Some C(auto_join) providers, storage backends and seals
           need one. A configuration that needs a missing extra is rejected before anything changes.
         elements: str
+      holdfast_node_plugins:
+        type: list
+        description: The plugins of OpenBao 2.6 or later to install and declare, such as V(auth-ldap
+          0.2.0). The controller downloads and verifies them like a release. An entry can also
+          be a dictionary with C(name), C(version), C(src) and C(checksum), where C(src) is
+          a URL or a file on the controller. A change needs a restart. Only the playbooks move
+          existing mounts to a plugin.
+        elements: raw
       holdfast_node_archive_cache:
         type: path
         description: The directory on the controller that caches the archives built by V(auto)
@@ -342,6 +350,9 @@ argument_specs:
       holdfast_extras:
         type: raw
         description: The default of C(holdfast_node_extras).
+      holdfast_plugins:
+        type: raw
+        description: The default of C(holdfast_node_plugins).
       holdfast_storage:
         type: raw
         description: The default of C(holdfast_node_storage).

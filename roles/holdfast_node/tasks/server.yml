@@ -40,6 +40,7 @@
     cluster_addr: "{{ holdfast_node_cluster_addr | default(omit, true) }}"
     cluster_name: "{{ holdfast_node_cluster_name | default(omit, true) }}"
     remove_only: "{{ holdfast_node_remove_only | default(omit, true) }}"
+    plugins: "{{ holdfast_node_plugins }}"
     archive_cache: "{{ holdfast_node_archive_cache | default(omit, true) }}"
     storage_path: "{{ holdfast_node_storage_path | default(omit, true) }}"
     unit: "{{ holdfast_node_unit | default(omit, true) }}"

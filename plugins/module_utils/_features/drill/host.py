@@ -69,7 +69,7 @@ class Drill:
         self._schedule = Schedule(**order.schedule) if order.schedule else None
         self._snapshot = memory_file()
         self._files = {isolation.PROGRAM: program, isolation.SNAPSHOT: self._snapshot}
-        self._package_size = order.sizes.get("package", 0)
+        self._package_size = sum(order.sizes.get(name, 0) for name in ("package", *order.sent_plugins))
 
     def run(self, source: t.BinaryIO) -> None:
         """Run the drill with the files that follow in `source`. Raise RaftError unless it passes."""
@@ -80,7 +80,10 @@ class Drill:
         report.sha256 = _copy(source, self._snapshot, order.sizes.get("snapshot", 0))
         if order.package:
             self._files[order.package] = memory_file()
-            _copy(source, self._files[order.package], self._package_size)
+            _copy(source, self._files[order.package], order.sizes.get("package", 0))
+        for plugin in order.sent_plugins:
+            self._files[plugin] = memory_file()
+            _copy(source, self._files[plugin], order.sizes[plugin])
         selection = self._download(self._schedule) if self._schedule else None
         report.size = self._snapshot.tell()
         now = time.time()

@@ -23,8 +23,9 @@ import time
 import typing as t
 
 from ..._base import server_texts
-from ..._base.errors import NotFound, RaftError, Refused
+from ..._base.errors import ApiError, NotFound, RaftError, Refused
 from ..._base.products import HOLDFAST
+from ..._cluster import plugin_mounts
 from ..._cluster.backup import record
 from ..._cluster.contents import version_changes
 from ..._cluster.contents.source import Copy
@@ -47,6 +48,7 @@ def restored(order: Order, findings: dict[str, t.Any]) -> t.Iterator[Server]:
     server = Server(order, SNAPSHOT)
     try:
         server.restore()
+        _move_mounts(server, order.plugins)
         findings.update(restore_seconds=time.monotonic() - began, version=server.version)
         yield server
     except RaftError:
@@ -57,6 +59,22 @@ def restored(order: Order, findings: dict[str, t.Any]) -> t.Iterator[Server]:
                 "Enable a file audit device beside the socket device, and save a new snapshot"
             ) from None
         raise
+
+
+def _move_mounts(server: Server, plugins: t.Mapping[str, t.Any]) -> None:
+    """Move the mounts to the plugins of holdfast_plugins, as the playbooks restore and upgrade do."""
+    managed = PluginSetup.load(plugins).managed
+    versions = {(plugin.kind, plugin.name): plugin.version for plugin in managed if plugin.kind != "kms"}
+    if not versions:
+        return
+    survey = plugin_mounts.PluginMounts(
+        lambda path: server.api.request("GET", path).get("data") or {},
+        lambda path, body: server.api.request("PUT", path, dict(body)),
+        versions,
+    )
+    for mount in survey.outdated():
+        with contextlib.suppress(ApiError):  # Other data must stay recoverable, and a drill names the broken mount.
+            survey.move(mount, plugin_mounts.has_latest([server.version]))
 
 
 def drill(order: Order, findings: dict[str, t.Any]) -> None:
@@ -118,6 +136,7 @@ def _rehearse(order: Order, server: Server, before: Contents, findings: dict[str
         findings["obstacles"] = [obstacle.text for obstacle in obstacles]
         findings["has_certain_obstacle"] = any(obstacle.is_certain for obstacle in obstacles)
     server.reopen(program)
+    _move_mounts(server, order.new_plugins)
     after = Reader(server.api).read()
     before.check_kept_in(after)
     for proof in before.proofs:
@@ -165,6 +184,8 @@ def main(work: t.Callable[[Order, dict[str, t.Any]], None] = drill) -> None:
     _discard_syslog()
     if os.path.exists(SERVER):
         os.chmod(SERVER, 0o700)
+    for name in order.sent_plugins:
+        os.rename(name, os.path.join(order.new_plugins["directory"], name))
     for plugin in pathlib.Path(PLUGINS).glob("*/*"):
         if not os.access(plugin, os.X_OK):
             plugin.chmod(0o700)

@@ -12,13 +12,14 @@ import shutil
 import tempfile
 import typing as t
 
-from ..._base import durable, hcl
+from ..._base import durable, hcl, managed_plugins
 from ..._base.errors import RaftError, Refused
 from ..._base.products import HOLDFAST
+from ..._cluster.plugin_mounts import LATEST
 from ..._host.configuration import rendering, unit_file
 from ..._host.configuration.config import InstancePaths
-from ..._host.configuration.plugins import PluginSetup
 from ..._host.configuration.settings import Settings
+from ..._host.node.instance import Instance
 from ..._host.node.lifecycle import Node
 from ..._host.node.wanted import Wanted
 from ..._host.service.managers import Start
@@ -40,13 +41,26 @@ def check_new_version(node: Node, mounts: t.Sequence[t.Mapping[str, str]]) -> No
     with node.version.program(instance.options["_given"]["path"]) as program:
         if checks_settings:
             _check_settings(node, home=os.path.dirname(os.path.dirname(program)))
-        types.check(
-            dataclasses.replace(wanted, program=program),
-            PluginSetup.of(instance.installed_configuration().items),
-            [Mount(**mount) for mount in mounts],
-            instance.paths.data,
-            instance.inspect()["server"],
-        )
+        with instance.plugins.trial_directory(node.version.trial_parent) as directory:
+            if instance.plugins.missing:
+                other_items = [item for item in items if item.name != "plugin_directory"]
+                items = (*other_items, *hcl.parse(rendering.plain_hcl({"plugin_directory": directory})))
+            types.check(
+                dataclasses.replace(wanted, program=program, items=items),
+                instance.plugins.installed,
+                [_after_move(instance, Mount(**mount)) for mount in mounts],
+                instance.paths.data,
+                instance.inspect()["server"],
+                instance.plugins.plugins,
+            )
+
+
+def _after_move(instance: Instance, mount: Mount) -> Mount:
+    """Return a mount as it will be when the new server starts."""
+    version = managed_plugins.versions_by_type(instance.plugins.plugins).get((mount.kind, mount.name))
+    if version and mount.version != LATEST and instance.options["_given"].get("moves_mounts"):
+        return mount._replace(version=version, sha256="")
+    return mount
 
 
 def _check_settings(node: Node, home: str) -> None:

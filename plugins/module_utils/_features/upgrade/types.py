@@ -15,12 +15,13 @@ import os
 import re
 import typing as t
 
-from ..._base import overrides, server_texts
+from ..._base import managed_plugins, overrides, server_texts
 from ..._base.errors import ApiError, RaftError, Refused
-from ..._base.products import HOLDFAST, VAULT
+from ..._base.products import HOLDFAST, OPENBAO, VAULT
 from ..._base.reading import file_digest
 from ..._base.text import shortened
 from ..._cluster import plugin_catalog
+from ..._cluster.plugin_mounts import LATEST
 from ..._host.configuration.plugins import PluginSetup
 from ..._host.configuration.settings import Settings
 from ..._http.host_client import Api
@@ -33,11 +34,20 @@ NOT_FOUND = "is neither built in nor registered as a plugin"
 OVERRIDE = f"{overrides.MOUNT_TYPES.setting} skips this check"
 
 
-def check(settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount], data_dir: str, title: str) -> None:
+def check(
+    settings: Settings,
+    old_plugins: PluginSetup,
+    mounts: t.Sequence[Mount],
+    data_dir: str,
+    title: str,
+    managed: t.Sequence[managed_plugins.Plugin] | None = None,
+) -> None:
     """Raise Refused unless a server with `settings` can serve `mounts` and use its seal.
 
-    `old_plugins` are those of the running server, and `title` names the new program.
+    `old_plugins` are those of the running server, and `title` names the new program. `managed` are the entries of
+    holdfast_plugins, or None for an unmanaged server.
     """
+    _check_removed(settings, old_plugins, mounts)
     try:
         errors = [*seal_errors(settings), *_mount_errors(settings, old_plugins, mounts, data_dir)]
     except (RaftError, OSError) as exc:
@@ -53,7 +63,37 @@ def check(settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount
             "Put each plugin into the plugin_directory of every host, and declare or register it "
             "(docs/start/releases.md). Or stop using it, or keep the old version"
         )
+    if managed is not None and os.path.basename(settings.program) == OPENBAO.program:
+        remedy = _managed_remedy(settings, mounts, managed) or remedy
     raise Refused(f"{title} cannot serve {'; '.join(errors)}. The server was not restarted. {remedy}. {OVERRIDE}")
+
+
+def _managed_remedy(settings: Settings, mounts: t.Sequence[Mount], managed: t.Sequence[managed_plugins.Plugin]) -> str:
+    """Return the next step if holdfast_plugins can provide a type, or has a version that a mount does not ask for."""
+    plugins = PluginSetup.of(settings.items)
+    used = {(mount.kind, mount.name) for mount in mounts} | {("kms", seal) for seal in needed_seals(settings)}
+    if line := managed_plugins.line_for([key for key in used if not plugins.find(*key)], managed):
+        return f"Put {line} into the inventory, and run the playbook upgrade"
+    versions = managed_plugins.versions_by_type(managed)
+    for mount in mounts:
+        if mount.version not in (versions.get((mount.kind, mount.name), mount.version), LATEST):
+            return "Run the playbook upgrade, which moves the mounts to the plugins of holdfast_plugins"
+    return ""
+
+
+def _check_removed(settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount]) -> None:
+    """Raise Refused if holdfast_plugins has lost a plugin that is in use, and no other block declares it."""
+    plugins = PluginSetup.of(settings.items)
+    for plugin in old_plugins.managed:
+        users = [mount.path for mount in mounts if mount.version and (mount.kind, mount.name) == plugin[:2]]
+        if plugin.kind == "kms" and plugin.name in needed_seals(settings):
+            users = ["the seal"]
+        if users and not plugins.find(plugin.kind, plugin.name):
+            raise Refused(
+                f"holdfast_plugins no longer has the {plugin.kind} plugin {plugin.name} {plugin.version}, which is "
+                f"used by {shortened(users, MAX_PATHS)}. The server was not restarted. Put it back, or first stop "
+                f"using it. {OVERRIDE}"
+            )
 
 
 def needed_seals(settings: Settings) -> list[str]:
@@ -111,10 +151,10 @@ def plugin_error(api: Api, mount: Mount, plugins: PluginSetup, old_plugins: Plug
     """Return why the new program, whose empty server is at `api`, could not serve a mount, or ""."""
     declarations = plugins.find(mount.kind, mount.name)
     for plugin in declarations:
-        if plugins.awaits_download(plugin) and mount.version in (plugin.version, "latest"):
+        if plugins.awaits_download(plugin) and mount.version in (plugin.version, LATEST):
             return ""
     old_versions = [plugin.version for plugin in old_plugins.find(mount.kind, mount.name)]
-    was_declared = any(mount.version in (version, "latest") for version in old_versions)
+    was_declared = any(mount.version in (version, LATEST) for version in old_versions)
     if mount.sha256 and not (was_declared and old_plugins.auto_register is not False):
         # The registration is in the cluster's data, which the empty server lacks.
         if mount.sha256 in map(file_digest, plugins.executables()):

@@ -11,8 +11,11 @@ import os
 import typing as t
 
 from ..._base import hcl
+from ..._base.managed_plugins import FILE_PREFIX, Plugin
+from ..._base.products import version_numbers
 
 LIST_SETTINGS = ("args", "env")
+REGISTERS_BY_DEFAULT = (2, 7)  # the first OpenBao that needs no plugin_auto_register
 
 
 class Declaration(t.NamedTuple):
@@ -66,6 +69,17 @@ class PluginSetup:
         declarations = [Declaration(*declaration) for declaration in fields.get("declarations", ())]
         return dataclasses.replace(cls(**fields), declarations=declarations)
 
+    @property
+    def managed(self) -> list[Declaration]:
+        """Return the declarations that come from holdfast_plugins."""
+        return [plugin for plugin in self.declarations if plugin.file.startswith(FILE_PREFIX)]
+
+    def registered_by(self, version: str) -> list[list[str]]:
+        """Return the kind, name and version of each plugin that this version of OpenBao puts into the catalog."""
+        is_default = self.auto_register is None and version_numbers(version) >= REGISTERS_BY_DEFAULT
+        plugins = self.declarations if self.auto_register or is_default else ()
+        return [[plugin.kind, plugin.name, plugin.version] for plugin in plugins]
+
     def find(self, kind: str, name: str) -> list[Declaration]:
         """Return the declarations of all versions of a plugin."""
         return [plugin for plugin in self.declarations if (plugin.kind, plugin.name) == (kind, name)]
@@ -98,6 +112,15 @@ class PluginSetup:
                 settings.pop("env", None)
             configuration.setdefault("plugin", []).append({plugin.kind: {plugin.name: settings}})
         return configuration
+
+
+def declarations_of(plugins: t.Iterable[Plugin], digests: t.Mapping[str, str]) -> list[Declaration]:
+    """Return the blocks for entries of holdfast_plugins. `digests` has the SHA-256 of their files by name."""
+    declarations = []
+    for plugin in plugins:
+        settings = {"command": plugin.file, "version": plugin.version, "sha256sum": digests.get(plugin.file, "")}
+        declarations += [Declaration(plugin.kind, name, settings) for name in plugin.types]
+    return declarations
 
 
 def _settings(body: hcl.Body) -> dict[str, t.Any]:

@@ -72,12 +72,12 @@ def read(path: str, target: str = "") -> Release:
     products = {product.program: product for product in SOURCES}
     try:
         with open(path, "rb") as stream, open(target or os.devnull, "wb") as copy:
-            for name, content in _contents(stream):
+            for name, content in contents(stream):
                 kind = products.get(os.path.basename(name))
                 if release or not kind:
                     continue  # Read to the end, where the checksum is verified.
                 head = content.read(PIECE)
-                if head[:4] == b"\x7fELF" and head[7] in LINUX:
+                if is_executable(head):
                     release = _read(path, kind, head, content, copy)
     except DAMAGED as exc:
         if isinstance(exc, OSError) and exc.errno:
@@ -114,8 +114,18 @@ def _read(path: str, kind: Product, head: bytes, content: t.IO[bytes], copy: t.I
             f"{path} holds a program {kind.program} that is not {kind.name} {plain_version}: give a release file "
             f"under the name that it was published with, such as {EXAMPLE}"
         )
+    return Release(kind.name, version, processor_of(head), digest.hexdigest())
+
+
+def is_executable(head: bytes) -> bool:
+    """Return whether a file that begins with `head` is an executable for Linux."""
+    return head[:4] == b"\x7fELF" and len(head) > 7 and head[7] in LINUX
+
+
+def processor_of(head: bytes) -> str:
+    """Return the kernel's name for the processor of the executable that begins with `head`."""
     number = int.from_bytes(head[18:20], "little" if head[5] == 1 else "big")
-    return Release(kind.name, version, PROCESSORS.get(number, f"number {number}"), digest.hexdigest())
+    return PROCESSORS.get(number, f"number {number}")
 
 
 class _Part:
@@ -131,7 +141,7 @@ class _Part:
         return data
 
 
-def _contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
+def contents(stream: t.IO[bytes]) -> t.Iterator[tuple[str, t.IO[bytes]]]:
     """Yield the name and content of each file in a .tar.gz, .zip or .deb. The contents must be read in order."""
     if stream.read(len(RPM)) == RPM:
         raise RaftError(

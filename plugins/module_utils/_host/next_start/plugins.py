@@ -13,17 +13,17 @@ import shlex
 import typing as t
 
 from ..._base import versions
+from ..._base.managed_plugins import FILE_PREFIX
 from ..._base.products import OPENBAO, version_numbers
 from ..._base.reading import file_digest
 from ..._base.results import Obstacle
-from ..configuration.plugins import PluginSetup
+from ..configuration.plugins import REGISTERS_BY_DEFAULT, PluginSetup
 from ..facts import text_of
 from . import permissions
 from .configuration import run_program
 from .launch import Launch, obstacle
 
 MODE = os.R_OK | os.X_OK  # The server reads a plugin to verify its checksum.
-REGISTERS_BY_DEFAULT = (2, 7)  # the first OpenBao that needs no plugin_auto_register
 
 
 def check_plugins(launch: Launch) -> t.Iterator[Obstacle]:
@@ -39,12 +39,18 @@ def check_plugins(launch: Launch) -> t.Iterator[Obstacle]:
                 declared_checksums[os.path.join(directory, plugin.file)] = plugin.settings.get("sha256sum", "").lower()
     for path, declared in declared_checksums.items():
         if permissions.is_missing(path):
-            yield obstacle("host", f"its plugin {path} is missing", f"Restore {path}")
+            yield obstacle("host", f"its plugin {path} is missing", _remedy(path, f"Restore {path}"))
         elif not launch.identity.may(path, MODE):
             cause = f"the account {launch.identity.user} may not run its plugin {path}"
             yield obstacle("host", cause, "Make it executable", f"chmod a+rx {shlex.quote(path)}")
         elif declared and declared != file_digest(path):
-            yield obstacle("host", f"its plugin {path} does not have the declared sha256sum", f"Restore {path}")
+            cause = f"its plugin {path} does not have the declared sha256sum"
+            yield obstacle("host", cause, _remedy(path, f"Restore {path}"))
+
+
+def _remedy(path: str, by_hand: str) -> str:
+    """Return the next step for a lost file. A plugin of holdfast_plugins needs no work by hand."""
+    return "Run the playbook build" if os.path.basename(path).startswith(FILE_PREFIX) else by_hand
 
 
 def _child_programs(pid: int) -> dict[str, str]:
@@ -76,7 +82,7 @@ def check_registration(launch: Launch) -> t.Iterator[Obstacle]:
     missing = list(filter(permissions.is_missing, (launch.absolute(setup.path(plugin)) for plugin in plugins)))
     if missing and _registers(launch, setup):
         for path in missing:
-            remedy = "Copy it there, or correct the command in its plugin block"
+            remedy = _remedy(path, "Copy it there, or correct the command in its plugin block")
             yield obstacle("host", f"its declared plugin {path} is missing", remedy)
 
 

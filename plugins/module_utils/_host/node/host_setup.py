@@ -74,10 +74,11 @@ def _create_directories(instance: Instance) -> None:
         if not os.path.exists(directory):
             changes.directory(directory, server_owner)
     plugins = rendering.Plugins.of(options, instance.kind)
+    must_own = instance.checks_file_permissions and not options["settings"].get("plugin_file_uid")
     if plugins.directory and not os.path.isdir(plugins.directory):
-        must_own = instance.checks_file_permissions and not options["settings"].get("plugin_file_uid")
         owner = server_owner if plugins.downloads or must_own else instance.owner(0o750)
         changes.directory(plugins.directory, owner)
+    instance.plugins.install(changes, server_owner if must_own else instance.owner(0o750))
     _create_output_directories(instance)
 
 

@@ -23,9 +23,11 @@ from ..checks.access import Account, access_error
 from ..checks.startup import with_provided_certificate
 from ..configuration import config, private_values, unit_file
 from ..configuration.config_file import ConfigFile
+from ..configuration.plugins import PluginSetup
 from ..service import replaced_unit
 from ..service.managers import Process, Service, Systemd, uses_systemd
 from ..service.product import installed_product
+from .plugin_files import PluginFiles
 
 
 class Instance:
@@ -43,6 +45,8 @@ class Instance:
         self.only_inspects = bool(package.get("looks"))
         self.options = with_provided_certificate(config.named(module.params, self.kind))
         self.paths = config.InstancePaths.of(self.options, self.kind)
+        self.plugins = PluginFiles(self.options, PluginSetup.of(self.installed_configuration().items))
+        self.options = {**self.options, "settings": self.plugins.settings()}
         self.changes = Changes(module, dry)
         self.prefix = self.options["prefix"].rstrip("/")
         self.module = module

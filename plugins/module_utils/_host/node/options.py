@@ -45,6 +45,7 @@ SPEC = {
     "non_voter": SWITCH,
     "archive": text("auto", kind="path"),
     "extras": {"type": "list", "elements": "str", "default": []},
+    "plugins": {"type": "list", "elements": "raw", "default": []},
     "archive_cache": text("~/.cache/holdfast", kind="path"),
     "python": text("python3"),
     **{name: text(value, kind="str" if name == "user" else "path") for name, value in NAMED.items()},
@@ -84,5 +85,8 @@ SPEC = {
     # - mounts: the result of mount_info. With it, the wanted version must have their types and that of the seal.
     # - asks_for_mounts: return only `needs_mounts` instead of starting another version without that check.
     # - adoption: `adopt`, `undo` or empty. The release has no digest if the host's own program is to be copied.
+    # - plugins: the fields of each Plugin. plugin_digests, plugin_paths: by the name of its file, its verified SHA-256
+    #   and its copy on this host, once the module has asked for them.
+    # - keeps_versions: the installed plugins stay declared. moves_mounts: the run moves the mounts to the wanted ones.
     "_given": {"type": "dict"},
 }

@@ -30,6 +30,10 @@ def pending_diff(instance: Instance, home: str, texts: t.Mapping[str, str]) -> l
     lines = []
     if f"{home}/" not in facts.text_of(instance.service.files[0]):
         lines.append(f"new version: {os.path.basename(home)}")
+    old_files = {plugin.file for plugin in instance.plugins.installed.managed}
+    new_files = {plugin.file for plugin in instance.plugins.declarations}
+    lines += [f"removed plugin: {name}" for name in sorted(old_files - new_files)]
+    lines += [f"new plugin: {name}" for name in sorted(new_files - old_files)]
     for path, new_text in texts.items():
         old_text = facts.text_of(path)
         if old_text == new_text:

@@ -12,6 +12,7 @@ import os
 import typing as t
 
 from ..._base.errors import RaftError, Refused
+from ..._base.managed_plugins import FILE_PREFIX
 from ..._base.products import KINDS
 from ..._base.results import Inspection
 from ..._base.text import shortened
@@ -22,7 +23,7 @@ from ..configuration import config
 from ..installation.installer import locked
 from ..removal import SERVER_DATA, drop, removable, remove
 from ..service import replaced_unit
-from . import host_setup
+from . import host_setup, plugin_files
 from .instance import Instance
 
 MAX_LISTED_PATHS = 5
@@ -120,6 +121,10 @@ def _remove_shared_files(instance: Instance) -> None:
         return
     for version in facts.Installed.below(instance.prefix).complete:
         _raise_if_not_removed(remove(os.path.join(instance.prefix, version)))
+    plugin_directory = os.path.join(instance.prefix, plugin_files.DIRECTORY)
+    for path in glob.glob(f"{glob.escape(plugin_directory)}/{FILE_PREFIX}*"):
+        os.unlink(path)
+    drop(plugin_directory)
     for name in ("current", ".lock"):
         if os.path.lexists(os.path.join(instance.prefix, name)):
             os.unlink(os.path.join(instance.prefix, name))

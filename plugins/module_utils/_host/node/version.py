@@ -74,6 +74,14 @@ class Version:
         self.installer.install("" if self.is_installed() else archive, self.home)
         self._works = True
 
+    @property
+    def trial_parent(self) -> str:
+        """Return a directory for temporary executables. /tmp may forbid execution."""
+        parent = self._instance.prefix
+        while not os.path.isdir(parent):
+            parent = os.path.dirname(os.path.abspath(parent))
+        return str(parent)
+
     @contextlib.contextmanager
     def program(self, archive: str) -> t.Iterator[str]:
         """Provide the executable, from a temporary installation if needed. May raise ArchiveNeeded."""
@@ -83,10 +91,7 @@ class Version:
             return
         if not archive:
             raise ArchiveNeeded(self.installer.target)
-        parent = self._instance.prefix  # /tmp may forbid execution.
-        while not os.path.isdir(parent):
-            parent = os.path.dirname(os.path.abspath(parent))
-        with tempfile.TemporaryDirectory(dir=parent, prefix=".trial-") as prefix:
+        with tempfile.TemporaryDirectory(dir=self.trial_parent, prefix=".trial-") as prefix:
             os.chmod(prefix, 0o755)
             home = f"{prefix}/{self.name}"
             self.installer.install(archive, home)

@@ -107,6 +107,8 @@ def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]
         for path in setup.executables():
             name = f"{folder}/{os.path.basename(path)}"
             source = os.path.realpath(path)
+            if setup.directory == new.directory and os.path.basename(path) in order.sent_plugins:
+                continue
             if can_execute(source):
                 options += ["--ro-bind", source, f"{HOME}/{name}"]
             elif os.access(source, os.R_OK):  # Otherwise the drill names the mounts that need it.

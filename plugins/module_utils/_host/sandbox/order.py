@@ -33,6 +33,7 @@ class Order:
     - `accepts_possible`: the same, but only for differences that depend on what clients send.
     - `python`: the interpreter with which to install a holdfast archive.
     - `sizes`: the sizes of the `snapshot` and the `package` that follow the order on standard input, in that sequence.
+      The executables of holdfast_plugins for that package come last, under their own names.
     - `seal_keys`: the static seal keys by their IDs, the current one first.
     - `seal`: the inventory's seals by type. In the sandbox, it is the seal that uses the relay, and `relay` is the
       relay's channel.
@@ -79,6 +80,11 @@ class Order:
     def unseals_itself(self) -> bool:
         """Return whether the server in the sandbox has auto-unseal."""
         return bool(self.seal_keys or self.relay)
+
+    @property
+    def sent_plugins(self) -> list[str]:
+        """Return the names of the plugins that follow the package."""
+        return [name for name in self.sizes if name not in ("snapshot", "package")]
 
     @classmethod
     def read(cls, stream: t.BinaryIO) -> Order:

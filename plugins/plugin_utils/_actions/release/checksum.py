@@ -6,10 +6,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import http.client
 import os
 import re
+import typing as t
 
 from ....module_utils._base.errors import RaftError, os_error_as
 from ....module_utils._base.reading import decode, file_digest
@@ -25,14 +27,21 @@ SCHEMES = ("http://", "https://", "ftp://", "file://")
 
 def parse(checksum: str) -> tuple[str, str]:
     """Return the algorithm, and the hexadecimal digits or the URL of a list. Raise RaftError if it is malformed."""
+    with _naming_the_variable():
+        return _parse(checksum)
+
+
+def _parse(checksum: str) -> tuple[str, str]:
     algorithm, _colon, value = checksum.strip().partition(":")
     algorithm = algorithm.lower()
     if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):
-        raise _error(f"the checksum names no known algorithm; {FORMS}")
+        raise RaftError(f"the checksum names no known algorithm; {FORMS}")
     try:
         hashlib.new(algorithm)
     except ValueError:
-        raise _error(f"this controller's Python forbids {algorithm}, as in FIPS mode; use a sha256 checksum") from None
+        raise RaftError(
+            f"this controller's Python forbids {algorithm}, as in FIPS mode; use a sha256 checksum"
+        ) from None
     if value.startswith(SCHEMES):
         return algorithm, value
     return algorithm, _digits(algorithm, value)
@@ -42,19 +51,25 @@ def _digits(algorithm: str, value: str) -> str:
     digits = re.sub(r"\W+", "", value).lower()
     length = 2 * hashlib.new(algorithm).digest_size
     if not re.fullmatch(f"[0-9a-f]{{{length}}}", digits):
-        raise _error(f"a checksum of {algorithm} must have {length} hexadecimal digits; {FORMS}")
+        raise RaftError(f"a checksum of {algorithm} must have {length} hexadecimal digits; {FORMS}")
     return digits
 
 
 def verify(path: str, checksum: str) -> None:
+    """Raise RaftError unless the file has the checksum that is the value of holdfast_release_checksum."""
+    with _naming_the_variable():
+        compare(path, checksum)
+
+
+def compare(path: str, checksum: str) -> None:
     """Raise RaftError unless the file has this checksum."""
-    algorithm, expected = parse(checksum)
+    algorithm, expected = _parse(checksum)
     if expected.startswith(SCHEMES):
         expected = _digits(algorithm, _listed(expected, os.path.basename(path)))
-    with os_error_as(_error, f"{path} cannot be read"):
+    with os_error_as(RaftError, f"{path} cannot be read"):
         actual = file_digest(path, algorithm)
     if actual != expected:
-        raise _error(f"the {algorithm} checksum of {path} is {actual}, not {expected}. Download the file again")
+        raise RaftError(f"the {algorithm} checksum of {path} is {actual}, not {expected}. Download the file again")
 
 
 def _listed(url: str, name: str) -> str:
@@ -71,7 +86,7 @@ def _listed(url: str, name: str) -> str:
         listing = retrying(attempt)
     except (OSError, ValueError, http.client.HTTPException) as exc:
         reason = getattr(exc, "reason", None) or type(exc).__name__
-        raise _error(
+        raise RaftError(
             f"the checksum file cannot be downloaded ({reason}). Correct the URL, or give the checksum itself"
         ) from None
     words = decode(listing).split()
@@ -79,7 +94,7 @@ def _listed(url: str, name: str) -> str:
         return words[0]
     if checksum := in_list(listing, name):
         return checksum
-    raise _error(
+    raise RaftError(
         f"the checksum file at the given URL has no checksum for {name}. Keep the file's published name, or give the "
         "checksum itself"
     )
@@ -95,5 +110,9 @@ def in_list(listing: bytes, name: str) -> str:
     return ""
 
 
-def _error(reason: str) -> RaftError:
-    return RaftError(f"holdfast_release_checksum: {reason}. Nothing was changed")
+@contextlib.contextmanager
+def _naming_the_variable() -> t.Iterator[None]:
+    try:
+        yield
+    except RaftError as exc:
+        raise RaftError(f"holdfast_release_checksum: {exc}. Nothing was changed") from None

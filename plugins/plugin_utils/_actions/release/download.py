@@ -23,6 +23,7 @@ from ansible.utils.display import Display
 from ....module_utils._base import durable
 from ....module_utils._base.errors import NothingChanged, RaftError
 from ....module_utils._base.lists import UNKNOWN_HOME
+from ....module_utils._base.products import Product
 from ....module_utils._base.reading import file_digest
 from ....module_utils._host.facts import text_of
 from ..._plan.inventory.values import RunVariables
@@ -35,6 +36,7 @@ LARGEST_LIST = 4 * MIB
 LARGEST_ARCHIVE = 4096 * MIB
 TIMEOUT_S = 30
 PROGRESS_INTERVAL_S = 5
+VERSION_ADVICE = "Check the version and holdfast_release_mirror"
 
 
 class Source(t.NamedTuple):
@@ -56,7 +58,7 @@ def version_in(release: str) -> Version | None:
 
     Raise Refused if it is incomplete.
     """
-    with _refusing():
+    with refusing():
         return None if os.path.isfile(release) else Version.parse(release)
 
 
@@ -66,7 +68,7 @@ def is_download(release: str) -> bool:
 
 def validate(source: Source) -> None:
     """Raise Refused if the URL of a download is unusable. This needs no network."""
-    with _refusing():
+    with refusing():
         urlsplit(_url(source, version_in(source.release), "x86_64"))
 
 
@@ -76,11 +78,9 @@ def fetch(source: Source, processor: str, cache: str) -> str:
     Download it unless it is in the cache. Raise Refused on failure.
     """
     version = version_in(source.release)
-    with _refusing():
-        if cache.startswith("~"):
-            raise RaftError(f"{UNKNOWN_HOME.format(cache)}; set holdfast_node_archive_cache to an absolute path")
+    with refusing():
         url = _url(source, version, processor)
-        name = os.path.basename(unquote(urlsplit(url).path))
+        name = name_in(url)
         # A list of checksums from the same place proves nothing, so for a version only a literal checksum replaces the
         # signature.
         needs_signature = not source.checksum or bool(version and "://" in source.checksum)
@@ -89,31 +89,48 @@ def fetch(source: Source, processor: str, cache: str) -> str:
             signed_version = version or Version.of_file(name)
         if needs_signature and not signed_version:
             raise RaftError(
-                f"{_redacted(url)} does not have the name of a published file of OpenBao or of Vault's community "
+                f"{redacted(url)} does not have the name of a published file of OpenBao or of Vault's community "
                 "edition. Set holdfast_release_checksum to verify it"
             )
-        own_key = None
-        if signed_version and source.key and "://" not in source.key:
-            own_key = pathlib.Path(source.key).expanduser().read_bytes()
-        identity = repr((_redacted(url), source.checksum, own_key))
-        directory = pathlib.Path(cache, "releases", hashlib.sha256(identity.encode()).hexdigest()[:16])
-        durable.make_directories(cache, 0o700)
-        durable.make_directories(str(directory / "partial"), 0o777)
-        earlier_failure = text_of(f"{directory}/failure")
-        with open(directory / "verified", "a+", encoding="utf-8", errors="replace") as record:
-            fcntl.flock(record, fcntl.LOCK_EX)  # The workers of all hosts come here at once.
-            record.seek(0)
-            if not (directory / name).is_file() or record.read() != file_digest(directory / name):
-                with _sharing_failure(directory / "failure", earlier_failure):
-                    expected = ""
-                    if signed_version:
-                        expected = _signed_checksum(url, name, signed_version, source, own_key, cache)
-                    _download(url, directory / name, expected, source.checksum)
-                record.truncate(0)
-                record.write(file_digest(directory / name))
-                record.flush()
-                durable.sync_existing(record.name)
-        return str(directory / name)
+        own_key = own_key_of(source) if signed_version else None
+
+        def obtain(path: pathlib.Path) -> None:
+            expected = _signed_checksum(url, name, signed_version, source, own_key, cache) if signed_version else ""
+            _download(url, path, expected, source.checksum)
+
+        return cached(cache, (redacted(url), source.checksum, own_key), name, obtain)
+
+
+def name_in(url: str) -> str:
+    return os.path.basename(unquote(urlsplit(url).path))
+
+
+def own_key_of(source: Source) -> bytes | None:
+    """Return the content of the operator's key file, or None if the publisher's key counts."""
+    if source.key and "://" not in source.key:
+        return pathlib.Path(source.key).expanduser().read_bytes()
+    return None
+
+
+def cached(cache: str, identity: tuple[object, ...], name: str, obtain: t.Callable[[pathlib.Path], None]) -> str:
+    """Return the path of the file `name` from the origin `identity`. Unless it is intact, let `obtain` store it."""
+    if cache.startswith("~"):
+        raise RaftError(f"{UNKNOWN_HOME.format(cache)}; set holdfast_node_archive_cache to an absolute path")
+    directory = pathlib.Path(cache, "releases", hashlib.sha256(repr(identity).encode()).hexdigest()[:16])
+    durable.make_directories(cache, 0o700)
+    durable.make_directories(str(directory / "partial"), 0o777)
+    earlier_failure = text_of(f"{directory}/failure")
+    with open(directory / "verified", "a+", encoding="utf-8", errors="replace") as record:
+        fcntl.flock(record, fcntl.LOCK_EX)  # The workers of all hosts come here at once.
+        record.seek(0)
+        if not (directory / name).is_file() or record.read() != file_digest(directory / name):
+            with _sharing_failure(directory / "failure", earlier_failure):
+                obtain(directory / name)
+            record.truncate(0)
+            record.write(file_digest(directory / name))
+            record.flush()
+            durable.sync_existing(record.name)
+    return str(directory / name)
 
 
 @contextlib.contextmanager
@@ -131,19 +148,20 @@ def _sharing_failure(path: pathlib.Path, earlier_failure: str) -> t.Iterator[Non
 
 
 @contextlib.contextmanager
-def _refusing() -> t.Iterator[None]:
+def refusing(subject: str = "holdfast_release") -> t.Iterator[None]:
+    """Turn the errors of a download into a refusal that names its `subject`."""
     try:
         yield
     except NothingChanged:
         raise
     except RaftError as exc:
-        raise NothingChanged(f"holdfast_release: {exc}") from None
+        raise NothingChanged(f"{subject}: {exc}") from None
     except OSError as exc:
         place = exc.filename or "the cache"
-        raise NothingChanged(f"holdfast_release: {place} cannot be used: {exc.strerror}") from None
+        raise NothingChanged(f"{subject}: {place} cannot be used: {exc.strerror}") from None
     except ValueError:
         raise NothingChanged(
-            "holdfast_release: a URL is malformed. Percent-encode the special characters of a password"
+            f"{subject}: a URL is malformed. Percent-encode the special characters of a password"
         ) from None
 
 
@@ -154,24 +172,43 @@ def _url(source: Source, version: Version | None, processor: str) -> str:
                 "this URL appears in results, so it must have no password. Use ~/.netrc or holdfast_release_mirror"
             )
         return source.release
-    base = source.mirror.strip() or PUBLISHERS[version.product].base
+    base = base_url(source, PUBLISHERS[version.product].base)
+    return f"{base}/{version.directory}/{version.archive(processor)}"
+
+
+def base_url(source: Source, publishers_base: str) -> str:
+    """Return the URL above the directories of the versions."""
+    base = source.mirror.strip() or publishers_base
     if not base.startswith(checksum.SCHEMES):
         raise RaftError(
             "holdfast_release_mirror must be a URL, such as https://mirror.example/openbao or file:///srv/openbao"
         )
-    return f"{base.rstrip('/')}/{version.directory}/{version.archive(processor)}"
+    return base.rstrip("/")
 
 
 def _signed_checksum(url: str, name: str, version: Version, source: Source, own_key: bytes | None, cache: str) -> str:
-    """Return the checksum of the archive at `url` from the signed list beside it.
+    """Return the checksum of the archive at `url` from the signed list beside it."""
+    directory = url.rpartition("/")[0]
+    listing_url = f"{directory}/{version.checksums}"
+    listing = _content(listing_url, VERSION_ADVICE)
+    verify_signature(listing_url, listing, f"{directory}/{version.signature}", version.product, source, own_key, cache)
+    if listed_checksum := checksum.in_list(listing, name):
+        return listed_checksum.lower()
+    raise RaftError(
+        f"{redacted(listing_url)} has no checksum for {name}. {VERSION_ADVICE}, and that it is published for this "
+        "processor"
+    )
+
+
+def verify_signature(
+    url: str, content: bytes, signature_url: str, product: Product, source: Source, own_key: bytes | None, cache: str
+) -> None:
+    """Raise RaftError unless the product's publisher has signed the `content` from `url`.
 
     Only the operator's own key file needs no pin.
     """
-    publisher = PUBLISHERS[version.product]
-    directory = url.rpartition("/")[0]
-    advice = "Check the version and holdfast_release_mirror"
-    listing = _content(f"{directory}/{version.checksums}", advice)
-    listing_signature = _content(f"{directory}/{version.signature}", advice)
+    publisher = PUBLISHERS[product]
+    detached_signature = _content(signature_url, VERSION_ADVICE)
     cached_key = pathlib.Path(cache, "releases", publisher.key_name)
     if own_key is None:
         key = _publishers_key(source, publisher, cached_key)
@@ -179,25 +216,21 @@ def _signed_checksum(url: str, name: str, version: Version, source: Source, own_
     else:
         key = own_key
         fingerprint = ""
-    listing_url = _redacted(f"{directory}/{version.checksums}")
     try:
-        expired = signature.verify(listing, listing_signature, key, fingerprint)
+        expired = signature.verify(content, detached_signature, key, fingerprint)
     except RaftError as exc:
         if own_key is None and isinstance(exc, signature.Revoked):
             cached_key.unlink(missing_ok=True)
         raise RaftError(
-            f"{listing_url} is not trusted, because {exc}. Check holdfast_release_mirror and holdfast_release_key"
+            f"{redacted(url)} is not trusted, because {exc}. Check holdfast_release_mirror and holdfast_release_key"
         ) from None
     if own_key is None:
         durable.write(str(cached_key), key, 0o644)
     if expired:
         Display().warning(
-            f"the key that signed {listing_url} has expired. The signature is valid; check that the publisher has "
+            f"the key that signed {redacted(url)} has expired. The signature is valid; check that the publisher has "
             "extended the key"
         )
-    if listed_checksum := checksum.in_list(listing, name):
-        return listed_checksum.lower()
-    raise RaftError(f"{listing_url} has no checksum for {name}. {advice}, and that it is published for this processor")
 
 
 def _publishers_key(source: Source, publisher: Publisher, cached_key: pathlib.Path) -> bytes:
@@ -228,19 +261,17 @@ def _key_at(url: str) -> bytes:
     try:
         signature.keyring(key)
     except RaftError as exc:  # A web server may send a page of its own instead.
-        raise RaftError(f"{_redacted(url)}: {exc}") from None
+        raise RaftError(f"{redacted(url)}: {exc}") from None
     return key
 
 
 def _download(url: str, path: pathlib.Path, expected: str, own_checksum: str) -> None:
     partial = path.parent / "partial" / path.name
-    _show_progress(f"Downloading {_redacted(url)}")
     try:
-        with partial.open("wb") as stream:
-            actual = _transfer(url, stream, LARGEST_ARCHIVE, "Check the URL, and run again")
+        actual = save(url, partial, LARGEST_ARCHIVE, "Check the URL, and run again")
         if expected not in ("", actual):
             raise RaftError(
-                f"{_redacted(url)} has the checksum {actual}, and the signed list says {expected}. Run again, or use "
+                f"{redacted(url)} has the checksum {actual}, and the signed list says {expected}. Run again, or use "
                 "another mirror"
             )
         if own_checksum:
@@ -248,7 +279,14 @@ def _download(url: str, path: pathlib.Path, expected: str, own_checksum: str) ->
         durable.publish(str(partial), str(path))
     finally:
         partial.unlink(missing_ok=True)
-    _show_progress(f"Verified {path.name} ({path.stat().st_size // MIB} MiB)")
+    show_progress(f"Verified {path.name} ({path.stat().st_size // MIB} MiB)")
+
+
+def save(url: str, path: pathlib.Path, limit: int, advice: str) -> str:
+    """Write a URL's content to `path` without verifying it, and return its SHA-256."""
+    show_progress(f"Downloading {redacted(url)}")
+    with path.open("wb") as stream:
+        return _transfer(url, stream, limit, advice)
 
 
 def _content(url: str, advice: str) -> bytes:
@@ -268,11 +306,11 @@ def _transfer(url: str, stream: t.BinaryIO, limit: int, advice: str) -> str:
         raise ValueError from None  # Its message may quote a part of the password.
     except (OSError, http.client.HTTPException) as exc:
         reason = getattr(exc, "reason", None) or getattr(exc, "strerror", None) or type(exc).__name__
-        error = f"{_redacted(url)} cannot be downloaded ({reason})"
+        error = f"{redacted(url)} cannot be downloaded ({reason})"
     else:
         if stream.tell() <= limit:
             return digest
-        error = f"{_redacted(url)} is larger than {limit // MIB} MiB"
+        error = f"{redacted(url)} is larger than {limit // MIB} MiB"
     raise RaftError(f"{error}. {advice}" if advice else error)
 
 
@@ -294,18 +332,18 @@ def _transfer_once(url: str, stream: t.BinaryIO, limit: int) -> str:
             digest.update(piece)
             if time.monotonic() > reported_at + PROGRESS_INTERVAL_S:
                 total = f" of {size // MIB}" if size else ""
-                _show_progress(f"{os.path.basename(parts.path)}: {stream.tell() // MIB}{total} MiB")
+                show_progress(f"{os.path.basename(parts.path)}: {stream.tell() // MIB}{total} MiB")
                 reported_at = time.monotonic()
     if stream.tell() < min(size, limit):
         raise ConnectionError(errno.ECONNRESET, f"the transfer ended after {stream.tell()} of {size} bytes")
     return digest.hexdigest()
 
 
-def _redacted(url: str) -> str:
+def redacted(url: str) -> str:
     """Return a URL without its password and its query, which may hold a token."""
     scheme, _separator, rest = url.partition("://")
     return f"{scheme}://{rest.rpartition('@')[2].partition('?')[0]}"
 
 
-def _show_progress(text: str) -> None:
+def show_progress(text: str) -> None:
     Display().display(text, stderr=True)  # Standard output is buffered, and some callbacks print JSON there.

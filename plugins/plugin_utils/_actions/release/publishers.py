@@ -15,6 +15,9 @@ from ....module_utils._base.products import OPENBAO, VAULT, Product, version_num
 
 # Go's name for each processor, by the kernel's name.
 PROCESSORS = {"x86_64": "amd64", "aarch64": "arm64", "ppc64le": "ppc64le", "s390x": "s390x", "riscv64": "riscv64"}
+# The names of the plugins' files add the level of the instruction set.
+PLUGIN_LEVELS = {"amd64": "_v1", "arm64": "_v8", "riscv64": "_rva20u64"}
+PLUGINS_BASE = "https://github.com/openbao/openbao-plugins/releases/download"
 
 
 class Publisher(t.NamedTuple):
@@ -46,6 +49,14 @@ PUBLISHERS = {
         "C874011F0AB405110D02105534365D9472D7468F",
     ),
 }
+
+
+def plugin_program(name: str, processor: str) -> str:
+    """Return the name of a published plugin's executable. Raise RaftError for an unknown processor."""
+    if processor not in PROCESSORS:
+        raise RaftError(f"no archive is known for the processor {processor}. Give its src and checksum instead")
+    architecture = PROCESSORS[processor]
+    return f"openbao-plugin-{name}_linux_{architecture}{PLUGIN_LEVELS.get(architecture, '')}"
 
 
 class Version(t.NamedTuple):

@@ -13,6 +13,7 @@ import typing as t
 
 from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.products import HOLDFAST
 from ....module_utils._cluster.backup.schedule import Schedule
 from ....module_utils._cluster.snapshot.archive import as_saved
 from ....module_utils._features.drill.report import FAILED, REFUSED, Report
@@ -67,11 +68,16 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
     if not schedule:
         path, selection = inputs.local_snapshot(options)
     package, warnings = inputs.new_version(options, host.server, variables)
+    new_plugins: Values = {}
+    plugin_files: list[str] = []
+    if package and host.server["product"] != HOLDFAST.name:
+        new_plugins, plugin_files = inputs.new_plugins(variables, host.server["processor"], options["archive_cache"])
     saved_file = as_saved(path) if path else contextlib.nullcontext("")
     with saved_file as snapshot:
         host_report = host.run(
             snapshot,
             package,
+            plugin_files,
             cluster=options["cluster_name"],
             snapshot=os.path.basename(path) or options["snapshot"],
             timeout=options["timeout"],
@@ -81,7 +87,7 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             package=os.path.basename(package),
             accepts_possible=bool(package) and overrides.POSSIBLE_DIFFERENCES.name in overridden_checks(variables),
             accepts_differences=bool(package) and overrides.DIFFERENCES.name in overridden_checks(variables),
-            new_plugins=inputs.new_plugins(variables) if package else {},
+            new_plugins=new_plugins,
             schedule=dataclasses.asdict(schedule) if schedule else None,
             seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
             **inputs.keys(loader, options),

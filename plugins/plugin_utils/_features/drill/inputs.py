@@ -13,19 +13,22 @@ import typing as t
 
 from ansible.utils.display import Display
 
+from ....module_utils._base import managed_plugins
 from ....module_utils._base.errors import KeyStoreError, RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, KINDS
+from ....module_utils._base.reading import file_digest
 from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.backup.names import with_checksums
 from ....module_utils._cluster.module_base import read_shares
 from ....module_utils._cluster.seal.key_parser import seal_key_text, share_bytes
 from ....module_utils._features.drill.selection import Selection
 from ....module_utils._host.configuration import rendering
-from ....module_utils._host.configuration.plugins import PluginSetup
+from ....module_utils._host.configuration.plugins import PluginSetup, declarations_of
 from ..._actions.controller import Values
 from ..._actions.release import download, installations
 from ..._actions.release.checksum import verify
 from ..._actions.release.package import Packages
+from ..._actions.release.plugins import fetch as fetch_plugin
 from ..._ansible import vault_files
 from ..._plan.inventory.cache import prepare_cache
 from ..._plan.inventory.values import RunVariables
@@ -131,8 +134,19 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
         return "", [f"no upgrade was rehearsed, because {exc}"]
 
 
-def new_plugins(variables: RunVariables) -> Values:
-    """Return the fields of the inventory's PluginSetup, or nothing if it has no plugin directory."""
+def new_plugins(variables: RunVariables, processor: str, archive_cache: str) -> tuple[Values, list[str]]:
+    """Return the fields of the inventory's PluginSetup, and the verified executables of holdfast_plugins.
+
+    There are no fields if the inventory has neither those nor a plugin directory.
+    """
     options = {"settings": variables.value("holdfast_node_settings") or {}, "hcl": variables.text("holdfast_node_hcl")}
-    plugins = PluginSetup.of(rendering.added_items(options))
-    return vars(plugins) if plugins.directory else {}
+    setup = PluginSetup.of(rendering.added_items(options))
+    plugins = managed_plugins.parse(variables.value(managed_plugins.VARIABLE))
+    if not plugins:
+        return (vars(setup) if setup.directory else {}), []
+    source = download.Source("").with_mirror(variables)
+    paths = [fetch_plugin(plugin, source, processor, prepare_cache(variables, archive_cache)) for plugin in plugins]
+    managed = declarations_of(plugins, {os.path.basename(path): file_digest(path) for path in paths})
+    fields = {"declarations": [*setup.declarations, *managed], "auto_register": True}
+    # A path that is no directory stands for one that has only these plugins.
+    return {**vars(setup), **fields, "directory": setup.directory or os.devnull}, paths

@@ -23,6 +23,7 @@ DRILL = Playbook[RunInputs](
         "holdfast_node_archive",
         "holdfast_seal",
         "holdfast_extras",
+        "holdfast_plugins",
         "holdfast_snapshot_file",
         "holdfast_snapshot_schedule",
         "holdfast_restore_shares_file",

@@ -82,9 +82,12 @@ class SandboxHost:
             self.install(package)
         return bool(self.lacks(*programs))
 
-    def run(self, snapshot_file: str, package_file: str = "", **fields: t.Any) -> Values:
+    def run(
+        self, snapshot_file: str, package_file: str = "", plugin_files: t.Sequence[str] = (), **fields: t.Any
+    ) -> Values:
         """Send the files and an Order with `fields`, and return the fields of the Report, and the `result`."""
         paths = {"snapshot": snapshot_file, "package": package_file}
+        paths.update({os.path.basename(path): path for path in plugin_files})
         sizes = {name: os.path.getsize(path) if path else 0 for name, path in paths.items()}
         server = {name: self.server[name] for name in ("product", "program", "places", "python", "unit", "files")}
         order = Order(**server, **fields, sizes=sizes, progress_name=f"holdfast-{secrets.token_hex(8)}")

@@ -42,6 +42,8 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from of_second_restarts(inputs, plan)
     yield from of_restarts(inputs, plan)
     yield from _of_seal(inputs, plan)
+    if has_changed(inputs, "_hf_moved"):
+        yield Change(f"loaded the plugins of {', '.join(result_of(inputs, '_hf_moved')['moved'])}")
     if has_changed(inputs, "_hf_audited"):
         yield Change("changed the audit devices")
     yield from of_firewalls(inputs, plan)

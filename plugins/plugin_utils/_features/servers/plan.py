@@ -102,7 +102,7 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     enables_audit: bool  # The run enables the audit devices through the API, as the product cannot declare them.
     serves: bool  # The cluster is unsealed at the end of the run.
     configures: bool  # The run applies holdfast_config.
-    configuring: list[str]  # the wanted hosts, if there are audit devices, API objects or snapshot jobs to manage
+    configuring: list[str]  # the wanted hosts, if there are audit devices, API objects, plugins or snapshot jobs
     # Restarts
     turn: RestartLock  # the settings of the restart lock
     restart_tasks: str  # the task file that restarts one server
@@ -113,6 +113,12 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     undoing: list[str]  # the same, once none of them could lead
     dead_mounts: list[str]  # the paths of the mounts that served nothing before the run
     fault: str  # the reason why the run went back
+    # The plugins of holdfast_plugins
+    adding_plugins: list[str]  # the servers that first restart with their old version and with all plugins
+    preparing_mounts: list[str]  # the hosts of the run, if it tunes the mounts before the restarts
+    mounts_at_risk: list[str]  # the mounts that would fail unless they move before the restarts
+    moves_mounts: bool  # All servers have the plugins at the end, and the run moves the mounts to them.
+    reloads_mounts: bool  # The run changes the plugins or the version, so it reloads all their mounts.
     # A change of the version
     rollback_snapshot: RollbackSnapshot  # the snapshot to save before the version changes
     saving_first: list[str]  # one host, if that snapshot is saved before the first change

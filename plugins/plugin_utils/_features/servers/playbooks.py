@@ -14,7 +14,7 @@ from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from ..configure.playbooks import CONFIG_VARIABLES
 from ..configure.rules import check_config
-from . import build, changes, departures, election, restarts, returned, rules, shrink, switchover
+from . import build, changes, departures, election, plugin_change, restarts, returned, rules, shrink, switchover
 
 SERVER_VARIABLES = (
     *role_variables(),
@@ -22,6 +22,7 @@ SERVER_VARIABLES = (
     "holdfast_tls_cert",
     "holdfast_tls_key",
     "holdfast_pgp_keys",
+    "holdfast_plugins",
     "holdfast_seal",
     "holdfast_audit",
     "holdfast_retry_join",
@@ -79,6 +80,8 @@ BUILD = Playbook[RunInputs](
         "check_election": Step(election.check_election),
         "check_switchover": Step(switchover.check_after_unseal),
         "instruct_key_holders": Step(build.instruct_key_holders),
+        "prepare_mounts": Step(plugin_change.prepare_mounts),
+        "move_mounts": Step(plugin_change.move_mounts),
         "wait_for_returned": Step(returned.wait_for_returned),
         "plan_rollback": Step(restarts.plan_rollback_unless_denied, Stage.REVISE),
     },

@@ -69,20 +69,29 @@ def detect(inputs: RunInputs, starting: t.Iterable[str], running_versions: t.Ite
     return VersionChange(list(new_builds), cluster_builds, set(new_builds.values()))
 
 
+def with_other_plugins(inputs: RunInputs, starting: t.Iterable[str]) -> list[str]:
+    """Return those of the hosts `starting` whose servers have data, and get other plugins from holdfast_plugins."""
+    inspections = {host: inputs.registered(host).inspection for host in starting}
+    return [host for host, result in inspections.items() if result.get("has_data") and result.get("changes_plugins")]
+
+
 def plan_safeguards(
     inputs: RunInputs, run_module: RunModule, preflight: Preflight, starting: list[str], restarting: list[str]
 ) -> BuildPlan:
-    """Plan the snapshot and the checks, if the version changes.
+    """Plan the snapshot and the checks, if the version changes. Other plugins get only the check of the types.
 
     The hosts `starting` start their servers at once. The hosts `restarting` follow when the cluster has a leader.
     """
     change = detect(inputs, [*starting, *restarting], preflight["versions"])
     if preflight.get("old_format"):
         _check_same_build(inputs, [*starting, *restarting], change)
-    if not change.hosts or not preflight["initialized"]:
+    hosts = list(dict.fromkeys([*change.hosts, *with_other_plugins(inputs, [*starting, *restarting])]))
+    if not hosts or not preflight["initialized"]:
         return {}
-    unseals_first = inputs.playbook.builds and set(change.hosts) <= set(restarting)
-    checks = _plan_checks(inputs, change, preflight, unseals_first)
+    unseals_first = inputs.playbook.builds and set(hosts) <= set(restarting)
+    checks = _plan_checks(inputs, change, hosts, preflight, unseals_first)
+    if not change.hosts:
+        return checks
     obstacle = ci_obstacle(inputs)
     if inputs.playbook.upgrades and not obstacle:  # It has saved a snapshot already.
         return {"new_versions": _versions(change.new_builds), **checks}
@@ -127,22 +136,23 @@ def _check_same_build(inputs: RunInputs, hosts: list[str], change: VersionChange
         )
 
 
-def _plan_checks(inputs: RunInputs, change: VersionChange, preflight: Preflight, unseals_first: bool) -> BuildPlan:
+def _plan_checks(
+    inputs: RunInputs, change: VersionChange, hosts: list[str], preflight: Preflight, unseals_first: bool
+) -> BuildPlan:
     """Plan the checks of the types and the differences. On a sealed cluster, they follow the unsealing if they can."""
     stays_sealed = inputs.check_mode or inputs.leave_sealed
     after_unseal = not preflight["has_leader"] and unseals_first and not stays_sealed
-    checks = _plan_type_check(inputs, change, preflight, after_unseal)
+    checks = _plan_type_check(inputs, hosts, preflight, after_unseal)
     checks.update(_plan_difference_check(inputs, change, preflight, after_unseal))
     if checks and after_unseal:
         checks["checking_version_after_unseal"] = checks.get("checking_after_unseal") or change.hosts[:1]
     return checks
 
 
-def _plan_type_check(inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool) -> BuildPlan:
+def _plan_type_check(inputs: RunInputs, hosts: list[str], preflight: Preflight, after_unseal: bool) -> BuildPlan:
     """Plan where and when the new version tries the settings and the types of the mounts and the seal."""
     if inputs.reboots or inputs.use_override(overrides.MOUNT_TYPES):  # A reboot starts the old version.
         return {}
-    hosts = change.hosts
     if after_unseal:
         return {"checking_after_unseal": hosts, "mounts_optional": False}
     return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}

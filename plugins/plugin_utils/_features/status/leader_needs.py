@@ -80,6 +80,8 @@ def _has_plugin_directory(inputs: RunInputs, server: ServerFacts) -> bool | None
         return registered.inspection["has_plugin_directory"]
     variables = RunVariables(inputs.hostvars[server.name])
     try:
+        if variables.value("holdfast_plugins"):
+            return True
         settings = variables.value("holdfast_node_settings")
         items, _error = hcl.salvage(variables.text("holdfast_node_hcl"))
     except AnsibleError:  # The settings need a variable that this playbook lacks.

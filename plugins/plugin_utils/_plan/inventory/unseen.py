@@ -40,6 +40,7 @@ INVENTORY_ONLY = (
     "holdfast_firewall",
     "holdfast_leader_tls_servername",
     "holdfast_pki",
+    "holdfast_plugins",
     "holdfast_postgresql_table",
     "holdfast_postgresql_url",
     "holdfast_retry_join",

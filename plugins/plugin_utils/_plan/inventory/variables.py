@@ -250,6 +250,11 @@ SETTINGS = {
     "holdfast_environment": Setting(
         "dict", "Environment variables of the servers' processes, which may be secrets.", scope=Scope.HOST
     ),
+    "holdfast_plugins": Setting(
+        "list",
+        "The [plugins of OpenBao](start/openbao.md#plugins) to install, such as `[kms-aws 0.1.1, auth-ldap 0.2.0]`.",
+        scope=Scope.HOST,
+    ),
     "holdfast_extras": Setting(
         "list", "Optional features to include in the holdfast archive, such as aws.", scope=Scope.HOST
     ),
@@ -469,6 +474,7 @@ ROLE_ONLY = {
     "holdfast_node_postgresql_url": "holdfast_postgresql_url",
     "holdfast_node_postgresql_table": "holdfast_postgresql_table",
     "holdfast_node_restart": "holdfast_restart",
+    "holdfast_node_plugins": "holdfast_plugins",
     "holdfast_node_seal": "holdfast_seal",
     "holdfast_node_seal_key_src": "holdfast_secrets_dir",
     "holdfast_node_previous_seal_key_src": "holdfast_secrets_dir",

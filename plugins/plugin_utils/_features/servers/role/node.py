@@ -16,10 +16,11 @@ import typing as t
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from .....module_utils._base import overrides
+from .....module_utils._base import managed_plugins, overrides
 from .....module_utils._base.address import url
 from .....module_utils._base.errors import NothingChanged, RaftError
 from .....module_utils._base.products import HOLDFAST
+from .....module_utils._base.reading import file_digest
 from .....module_utils._host.configuration import rendering
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from .....module_utils._host.installation.release import Release
@@ -30,6 +31,7 @@ from ...._actions.controller import Templated, Values
 from ...._actions.host_python import explain_old_python
 from ...._actions.release import download
 from ...._actions.release.package import INSTALLER, SUPERVISOR, Package
+from ...._actions.release.plugins import fetch as fetch_plugin
 from ...._plan.inventory.cache import prepare_cache
 from ...._plan.inventory.extra_vars import cut_value_errors, refusal
 from ...._plan.inventory.hosts import api_address
@@ -53,6 +55,7 @@ CONTROLLER_OPTIONS = (
     "archive",
     "archive_cache",
     "extras",
+    "plugins",
     "seen",
     "seal_key_src",
     "previous_seal_key_src",
@@ -152,6 +155,11 @@ class NodeTask:
         """Return `adopt` or `undo` in the playbook adopt, and otherwise ""."""
         return str(self._plan.get("adoption") or "")
 
+    @property
+    def _keeps_versions(self) -> bool:
+        """Return whether this restart only adds plugins, to which the mounts must move before the old ones go."""
+        return bool(self._variable("_hf_keeps_versions"))
+
     def _packages(self, options: Values, prefix: str) -> HostPackage:
         """Return the provider of the host's package. It reuses what an earlier task has listed below `prefix`."""
         self._listings = dict((options["seen"] or {}).get("installations") or {})
@@ -174,6 +182,7 @@ class NodeTask:
             is_repair=playbook in REPAIRS and not forecast.is_users_play(self.task_vars),
             warn=self.warn,
             copies_program=bool(self._adoption),
+            kept_installation=options["seen"]["previous_version"] if self._keeps_versions else "",
         )
 
     def _only_inspects(self, options: Values) -> bool:
@@ -196,6 +205,9 @@ class NodeTask:
         controller_inputs["port_variable"] = port_variable(self.task_vars)
         controller_inputs["ca"] = bool(options["tls_ca_src"] or contents["tls_ca"])
         controller_inputs["tls"] = bool(options["tls_cert_src"] or contents["tls_cert"])
+        plugins = managed_plugins.parse(options["plugins"])
+        controller_inputs["plugins"] = [list(plugin._replace(src="")) for plugin in plugins]
+        controller_inputs["keeps_versions"] = self._keeps_versions
         self._check_scheme(options, controller_inputs["tls"])
         arguments.update(
             service_environment=options["service_environment"],
@@ -228,6 +240,9 @@ class NodeTask:
                 self._check_clocks(
                     options, Period(*controller_inputs.pop("certificate_period")), result["clock_offset"]
                 )
+            elif result.get("needs_plugins"):
+                needs_content = not dry_run or "mounts" in controller_inputs
+                self._provide_plugins(plugins, result, packages.cache, controller_inputs, needs_content)
             elif result.get("needs_mounts") and controller_inputs.pop("asks_for_mounts", False):
                 controller_inputs.update(self._check_new_version(options, controller_inputs))
             elif needs_archive and not has_uploaded and (not dry_run or "mounts" in controller_inputs):
@@ -243,6 +258,20 @@ class NodeTask:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest}
+
+    def _provide_plugins(
+        self, plugins: list[managed_plugins.Plugin], result: Values, cache: str, inputs: Values, needs_content: bool
+    ) -> None:
+        """Add the checksums of the plugins that the host asks for to the module's `inputs`, and copy what it lacks."""
+        source = download.Source("").with_mirror(self._run_variables())
+        for plugin in plugins:
+            if plugin.file not in result["needs_plugins"]:
+                continue
+            path = fetch_plugin(plugin, source, result["processor"], cache)
+            digest = file_digest(path)
+            inputs.setdefault("plugin_digests", {})[plugin.file] = digest
+            if needs_content and digest != result["needs_plugins"][plugin.file]:
+                inputs.setdefault("plugin_paths", {})[plugin.file] = self.host.upload(path)
 
     def _check_clocks(self, options: Values, period: Period, own_offset: float) -> None:
         """Raise RaftError unless another server of the play accepts a certificate that this host's clock rejects."""
@@ -271,7 +300,7 @@ class NodeTask:
         """Return the inputs with which the module checks a new version's types. The playbooks have a task for that."""
         mounts = self._variable("_hf_mounts_to_serve")
         if mounts is not None:
-            return {"mounts": mounts}
+            return {"mounts": mounts, "moves_mounts": bool(self._plan.get("preparing_mounts"))}
         if forecast.is_users_play(self.task_vars) and options["state"] in ("present", "restarted"):
             if error := override_error(self._run_variables()):
                 raise RaftError(error)

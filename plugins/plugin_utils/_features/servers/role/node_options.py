@@ -9,10 +9,11 @@ from __future__ import annotations
 import json
 import typing as t
 
-from .....module_utils._base import hcl
+from .....module_utils._base import hcl, managed_plugins
 from .....module_utils._base.errors import NothingChanged, RaftError
 from .....module_utils._base.products import HOLDFAST
-from .....module_utils._host.configuration import unit_file
+from .....module_utils._host.configuration import rendering, unit_file
+from .....module_utils._host.configuration.plugins import PluginSetup
 from ...._actions.controller import Values
 from ...._actions.release.package import Package
 from . import validation
@@ -42,11 +43,16 @@ def validate(options: Values, package: Package, auto_join: t.Any, pgp: bool) -> 
     error = validation.seal_or_audit_error(json.loads(options["seal"]), json.loads(options["audit"]), server)
     if error:
         raise NothingChanged(error)
+    plugins = managed_plugins.parse(options["plugins"])
+    if plugins:
+        own_setup = PluginSetup.of(rendering.added_items(options))
+        if error := validation.plugins_error(package.release, plugins, own_setup):
+            raise NothingChanged(f"{managed_plugins.VARIABLE}: {error}")
     if package.release:
         error = validation.release_error(package.release, options["storage"], options["non_voter"])
         error = error or validation.node_id_error(package.release, options["node_id"] or "")
         names = [*options["settings"], *(item.name for item in hcl.parse(options["hcl"]))]
-        error = error or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names)
+        error = error or validation.seal_plugin_error(package.release, json.loads(options["seal"]), names, plugins)
         if error:
             raise NothingChanged(error)
         return  # OpenBao and Vault need no extras.

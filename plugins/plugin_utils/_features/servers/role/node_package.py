@@ -30,6 +30,7 @@ class HostPackage:
     - `is_repair`: whether the run may continue with the host's holdfast if the collection's own cannot be built.
     - `copies_program`: whether a version stands for the program of the server that is adopted. That package has no
       path and no digest.
+    - `kept_installation`: the name of an installation that the host goes on running, whatever `source` names.
     """
 
     source: download.Source
@@ -39,9 +40,12 @@ class HostPackage:
     is_repair: bool
     warn: t.Callable[[str], None]
     copies_program: bool = False
+    kept_installation: str = ""
 
     def described(self) -> Package:
         """Return the package that the host is to run. Its path is empty if it is described from an installation."""
+        if self.kept_installation:
+            return self._kept()
         release = self.source.release
         if release == "auto":
             return self._own_server()
@@ -70,7 +74,15 @@ class HostPackage:
 
     def built(self, target: str) -> Package:
         """Return the verified package for a platform. Download or build it unless it is in the cache."""
+        if self.kept_installation:  # The host asks for the file only if that installation is damaged.
+            raise RaftError(f"{self.kept_installation} is damaged. First run build with that version")
         return self._copy() or self._packages.built(target)
+
+    def _kept(self) -> Package:
+        for installation in installations.parse(self.listing()):
+            if (installation.product, installation.package.version) == installations.identify(self.kept_installation):
+                return installation.package
+        raise RaftError(f"{self.kept_installation} is no longer installed. First run build with that version")
 
     def _copy(self) -> Package | None:
         version = download.version_in(self.source.release) if self.copies_program else None

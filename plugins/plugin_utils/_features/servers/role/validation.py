@@ -9,13 +9,15 @@ from __future__ import annotations
 import re
 import typing as t
 
-from .....module_utils._base import hcl
+from .....module_utils._base import hcl, managed_plugins
 from .....module_utils._base.address import url as canonical_url
 from .....module_utils._base.errors import RaftError
+from .....module_utils._base.managed_plugins import Plugin
 from .....module_utils._base.products import HOLDFAST, KINDS, OPENBAO, VAULT, version_numbers
 from .....module_utils._cluster.audit import Device, devices_in
 from .....module_utils._cluster.raft.auto_join import VARIABLES, WITHOUT_VARIABLES, is_secret, settings_of
 from .....module_utils._cluster.snapshot.libpq import environment_of
+from .....module_utils._host.configuration.plugins import PluginSetup
 from .....module_utils._host.configuration.rendering import LABELS
 from .....module_utils._host.configuration.unit_file import UNIT_NAME
 from .....module_utils._host.installation.release import Release
@@ -25,8 +27,6 @@ from .....module_utils._http.client import check_address
 PROVIDERS = {"aws": "aws", "k8s": "k8s", "mdns": "mdns", "srv": "srv"}
 BACKENDS = {"postgresql": "postgresql"}
 SEALS = {"awskms": "aws"}
-# OpenBao has them built in until 2.6.
-PLUGIN_SEALS = ("alicloudkms", "awskms", "azurekeyvault", "gcpckms", "ocikms", "pkcs11")
 VAULT_NODE_ID = re.compile(r"[\w./-]*|[\w.:-]+:[0-9]+")  # A host name, or an address with a port.
 
 PEM = ("leader_ca_cert", "leader_client_cert", "leader_client_key")
@@ -138,18 +138,39 @@ def node_id_error(release: Release, node_id: str) -> str:
     )
 
 
-def seal_plugin_error(release: Release, seal: t.Iterable[str], settings: t.Iterable[str]) -> str:
+def seal_plugin_error(
+    release: Release, seal: t.Iterable[str], settings: t.Iterable[str], plugins: t.Sequence[Plugin] = ()
+) -> str:
     """Return an error if this OpenBao release would not start with the seal, or an empty string."""
-    lacking = [seal_type for seal_type in seal if seal_type in PLUGIN_SEALS]
-    if not lacking or "plugin" in settings:
+    if "plugin" in settings or release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
         return ""
-    if release.server != OPENBAO.name or version_numbers(release.version) < (2, 7):
-        return ""
-    return (
-        f"holdfast_seal: OpenBao {release.version} has the seal {lacking[0]} only as a plugin, so no server would "
-        "start. Put the plugin on every host and declare it in holdfast_node_settings (plugin, plugin_directory), or "
-        "stay with OpenBao 2.6"
-    )
+    provided = [name for plugin in plugins if plugin.kind == "kms" for name in plugin.types]
+    for seal_type in seal:
+        line = managed_plugins.line_for([("kms", seal_type)], plugins)
+        if line and seal_type not in provided:
+            return (
+                f"holdfast_seal: OpenBao {release.version} has the seal {seal_type} only as a plugin, so no server "
+                f"would start. Put {line} into the inventory"
+            )
+    return ""
+
+
+def plugins_error(release: Release | None, plugins: t.Sequence[Plugin], own_setup: PluginSetup) -> str:
+    """Return an error if the server cannot get these plugins beside the user's own plugin settings, or ""."""
+    if not release:
+        return "holdfast has its seals, engines and auth methods built in, and runs no plugins; leave it out"
+    if release.server != OPENBAO.name:
+        return f"{release.server} cannot declare plugins in its configuration; leave it out, and register them yourself"
+    if version_numbers(release.version) < managed_plugins.OLDEST_SERVER:
+        return f"it needs OpenBao 2.6 or later, and not {release.version}; upgrade first"
+    if own_setup.auto_register is False:
+        return "the server must register these plugins; remove plugin_auto_register from its settings"
+    if own_setup.directory and not own_setup.directory.startswith("/"):
+        return "plugin_directory must be an absolute path; correct it, or leave it out"
+    for plugin in plugins:
+        if any(own_setup.find(plugin.kind, name) for name in plugin.types):
+            return f"{plugin.name} also has a plugin block in holdfast_node_settings or holdfast_node_hcl; remove one"
+    return ""
 
 
 def seal_or_audit_error(seal: t.Any, audit: t.Any, server: str) -> str:
