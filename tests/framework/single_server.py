@@ -100,15 +100,15 @@ def transit_seal(program: str, home: pathlib.Path) -> t.Iterator[dict[str, str]]
 
 
 @contextlib.contextmanager
-def kms_seal() -> t.Iterator[dict[str, str]]:
-    """Run moto's AWS KMS on loopback, and give the settings of a seal that uses it."""
+def kms_seal(address: str = "127.0.0.1") -> t.Iterator[dict[str, str]]:
+    """Run moto's AWS KMS at an address of this machine, and give the settings of a seal that uses it."""
     server = importlib.import_module("moto.moto_server.threaded_moto_server").ThreadedMotoServer(
-        "127.0.0.1", 0, verbose=False
+        address, 0, verbose=False
     )
     server.start()
     try:
         seal = {
-            "endpoint": f"http://127.0.0.1:{server.get_host_and_port()[1]}",
+            "endpoint": f"http://{address}:{server.get_host_and_port()[1]}",
             "region": "eu-west-1",
             "access_key": "a",
             "secret_key": "b",

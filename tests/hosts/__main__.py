@@ -19,7 +19,7 @@ import sys
 import tempfile
 import time
 
-from . import bucket, cgroups, jobs
+from . import bucket, cgroups, jobs, plugins
 from .images import Failed, NoImages, image
 from .inside import NO_MACHINES
 from .lab import OURS
@@ -112,8 +112,11 @@ def main(words: list[str]) -> int:
         for release in sorted(set().union(*(scenario.programs for scenario in scenarios)))
     }
     programs = {release: program for release, (program, _reason) in found.items() if program}
-    lacks = {scenario.name: sorted(scenario.programs - set(programs)) for scenario in scenarios}
-    results = [f"{name}: skipped, {found[releases[0]][1]}" for name, releases in lacks.items() if releases]
+    lacks = {}
+    for scenario in scenarios:
+        releases = sorted(scenario.programs - set(programs))
+        lacks[scenario.name] = found[releases[0]][1] if releases else plugins.missing(scenario.plugins)
+    results = [f"{name}: skipped, {reason}" for name, reason in lacks.items() if reason]
     scenarios = [scenario for scenario in scenarios if not lacks[scenario.name]]
     if not scenarios:
         print(*results, f"0 passed, 0 failed, {len(results)} skipped", sep="\n")

@@ -8,6 +8,7 @@ import dataclasses
 import functools
 import itertools
 import json
+import logging
 import math
 import os
 import pathlib
@@ -26,14 +27,14 @@ from framework.ageing import expire_token
 from framework.oracle import Listing, Model, Oracle
 from framework.release_mirror import Mirror
 from framework.secret_search import Secret
-from framework.single_server import Api
+from framework.single_server import Api, kms_seal
 from framework.takeover import counted_voters, each_voter_leads
 from framework.waiting import until
 from health.cases import of_seed
 from health.cluster import Cluster
 from health.trial import Trials
 
-from . import jobs, leaks, speed, voters
+from . import jobs, leaks, plugins, speed, voters
 from .bucket import PORT as S3_PORT
 from .bucket import Bucket
 from .detector import KEYS, Detector
@@ -95,6 +96,10 @@ class Actions:
         self._waits = Waits()
         self._bucket: Bucket | None = None
         self._mirrors: list[Mirror] = []
+        self._services = contextlib.ExitStack()  # They end with the scenario's namespaces.
+        self._ldap_settings: dict[str, str] = {}
+        self._ldap_paths: list[str] = []
+        self._logins: plugins.Logins | None = None
         self._every = 0
         self._job_numbers = itertools.count(1)
         self._repository_files: dict[str, str] = {}
@@ -204,6 +209,51 @@ class Actions:
         mirror = bastion.call_outside(lambda: Mirror(place)) if bastion else Mirror(place)
         self._mirrors.append(mirror)
         self._lab.variables.update(publish(self._lab.packages.archives[release], place, mirror.url))
+
+    def publish_plugins(self, entries: list[str]) -> None:
+        """Put these plugins of BAO_PLUGINS on a signed mirror, for holdfast_plugins in later plays."""
+        self._lab.variables.update(plugins.publish(entries, self._lab.place / "plugins"))
+
+    def key_service(self, seal: str) -> None:
+        """Start moto's AWS KMS, and give later plays the seal `awskms` with its key."""
+        logging.getLogger("werkzeug").setLevel(logging.ERROR)  # It would print every request.
+        self._lab.variables["holdfast_seal"] = {seal: self._services.enter_context(kms_seal(f"{NETWORK}1"))}
+        self._lab.variables["holdfast_environment"] = {"AWS_EC2_METADATA_DISABLED": "true"}
+
+    def ldap(self, path: str) -> None:
+        """Mount an auth method for slapd at this path, and keep logging in at every such mount.
+
+        The policy `plugins` then allows what the manual names for the move of this mount.
+        """
+        self._ldap_settings = self._ldap_settings or plugins.start_directory(self._lab.place / "ldap", f"{NETWORK}1")
+        self._write(self._lab.members[0], f"sys/{path}", type="ldap")
+        self._write(self._lab.members[0], f"{path}/config", **self._ldap_settings)
+        paths = (f"sys/mounts/{path}/tune", "sys/plugins/reload/backend")
+        policy = "".join(f'path "{rule}" {{ capabilities = ["update"] }}\n' for rule in paths)
+        self._write(self._lab.members[0], "sys/policies/acl/plugins", policy=policy)
+        self._ldap_paths.append(path)
+        self._restart_logins()
+
+    def logins(self, version: str, uninterrupted: bool = True) -> None:
+        """Check that the LDAP mounts run this version and accept logins, as they have since the last such step."""
+        errors = self._restart_logins()
+        if errors and uninterrupted:
+            raise Unexpected("\n  ".join(["these logins have failed:", *sorted(errors)[:10]]))
+        for host in self._lab.members:
+            mounts = self._lab.request("GET", host, "sys/auth").json()["data"]
+            versions = {mount["running_plugin_version"] for mount in mounts.values() if mount["type"] == "ldap"}
+            if versions != {version}:
+                raise Unexpected(f"at {host}, the LDAP mounts run {sorted(versions)} instead of {version}")
+
+    def _restart_logins(self) -> set[str]:
+        """Start a new client for the LDAP logins, and return the errors of the previous one."""
+        previous = self._logins
+        if previous:
+            previous.stop()
+            print(f"           {previous.count} logins", flush=True)
+        urls = [self._lab.url(name) for name in self._lab.members]
+        self._logins = plugins.Logins(self._lab.session(), urls, self._ldap_paths)
+        return previous.errors if previous else set()
 
     def offline(self, cache: str) -> None:
         """Delete this directory in the administrator's home, stop the mirrors, and take away the server's archive."""

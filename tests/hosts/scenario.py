@@ -72,6 +72,11 @@ class Scenario:
         return releases
 
     @property
+    def plugins(self) -> list[str]:
+        """Return the entries of holdfast_plugins whose executables the scenario needs."""
+        return [entry for step in self.steps if step.action == "publish_plugins" for entry in step.value]
+
+    @property
     def programs(self) -> set[str]:
         """Return the OpenBao or Vault releases that the scenario needs, out of THEIRS."""
         return self.releases & THEIRS | ({LIVE} if self.service != OURS else set())

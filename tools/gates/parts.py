@@ -50,6 +50,7 @@ NO_PROGRAM = {
     "openbao": "it needs OpenBao as BAO_BIN",
     "vault": "it needs Vault as BAO_BIN, or micromamba or conda to install it",
 }
+NO_PLUGINS = "it needs OpenBao as BAO_BIN, and its plugins in the directory BAO_PLUGINS"
 # The checks that may run beside another part, with the entries of .state/gates that they write without a lock.
 CHECK_LOCKS = {
     **dict.fromkeys(("licences", "site", "terraform", "molecule"), ()),
@@ -279,6 +280,9 @@ def of_scenario(path: pathlib.Path) -> list[Part]:
         return [dataclasses.replace(part, environment={"BAO_BIN": "", "BAO_BIN_OLDER": ""})]
 
     releases = {step.get(action) for step in steps for action in ("release", "mirror")}
+    if any("publish_plugins" in step for step in steps):  # Only OpenBao has them.
+        lacks = "" if program_of("openbao") and os.environ.get("BAO_PLUGINS") else NO_PLUGINS
+        return [dataclasses.replace(part, against=version_of(program_of("openbao")), lacks=lacks)]
     if "service" in scenario or releases & {"live", "older"}:
         return on_both_products(part.name, parts_for)
     if "layout" in scenario:  # The layout chooses the product.
