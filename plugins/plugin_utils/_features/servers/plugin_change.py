@@ -91,7 +91,7 @@ def _check_catalog(inputs: RunInputs, survey: PluginMounts, versions: Versions) 
 
     The catalog's list does not tell the origin, so the hosts' configurations do.
     """
-    declared = []
+    declared: list[list[str]] = []
     for host in inputs.wanted:
         declared += inputs.registered(host).inspection.get("registered_plugins", ())
     for plugin in survey.catalog:

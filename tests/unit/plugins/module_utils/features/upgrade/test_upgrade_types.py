@@ -12,7 +12,14 @@ from unittest import mock
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, Forbidden, NotFound, Sealed
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    ApiError,
+    Forbidden,
+    NotFound,
+    Refused,
+    Sealed,
+)
+from ansible_collections.holdfast.raft.plugins.module_utils._base.managed_plugins import Plugin
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import Check
 from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import types, unmanaged
 from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import Mount, MountSurvey
@@ -191,3 +198,12 @@ def test_a_migration_leaves_behind_what_the_new_cluster_lacks(source, auth_types
     check = Check(mock.Mock(product=source, get=lambda _path: {}), "openbao", [], types={"auth": auth_types})
     check._mounts({"auth/staff/": {"type": "ldap"}, "auth/token/": {"type": "token"}})
     assert check._staying == staying
+
+
+def test_the_refusal_has_the_line_with_the_missing_plugins(monkeypatch, tmp_path):
+    monkeypatch.setattr(types, "_mount_errors", lambda *_arguments: ["staff"])
+    settings = Settings("bao", (), {}, (), ())
+    mounts = [LDAP, Mount("passwords", "secret", "openldap"), Mount("people", "auth", "userpass")]
+    line = r"holdfast_plugins: \[auth-aws 0.1.2, auth-ldap 0.2.0, secrets-ldap 0.1.1\]"
+    with pytest.raises(Refused, match=line):
+        types.check(settings, PluginSetup(), mounts, str(tmp_path), "OpenBao", [Plugin("auth-aws", "v0.1.2")])
