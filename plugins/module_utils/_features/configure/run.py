@@ -25,7 +25,8 @@ from .new_ca import NewCa
 from .record import MOUNT, MOVE_REASON, PRIVATE_PATH, Record
 from .write_only import WriteOnlyValues, check_place
 
-CONNECTIONS = 8  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
+CONNECTIONS = 16  # Objects are read in parallel, so that a distant controller does not wait for each in turn.
+OBJECTS_PER_CONNECTION = 8  # Fewer would not repay its handshake.
 BULK_FROM = 100  # With this many objects, the reads take most of a run's processor time.
 BUILT_IN = ("sys/", "auth/token/")  # Every server has these paths, even if the token cannot see their mounts.
 REPLACE_ADVICE = "To replace the key, name that path in resend (in the playbooks: holdfast_config_resend_only)"
@@ -358,7 +359,7 @@ class Run:
             with contextlib.closing(BulkClient(url, settings)) as client:
                 return compare_with(client, first)
 
-        count = min(CONNECTIONS, len(entries) // CONNECTIONS + 1)
+        count = min(CONNECTIONS, len(entries) // OBJECTS_PER_CONNECTION + 1)
         changes_by_path = {}
         for share in for_each(range(count), compare_share):
             for change in share:
