@@ -127,6 +127,18 @@ def test_a_change_that_may_have_arrived_can_be_taken_back(page: Page, server: Se
     assert secret.stored() == {"gone": "old", "k": "third", "added": "theirs"}
 
 
+def test_the_first_value_is_a_change_after_theirs_was_kept(page: Page, server: Server) -> None:
+    secret = Secret(page, server, "secret", "first-again", {"k": "old"})
+    set_value(page, "k", "mine")
+    secret.store({"k": "theirs"})
+    press(page, "Save")
+    press(page, "Keep theirs for k")
+    set_value(page, "k", "old")
+    press(page, "Save")
+    expect(page.get_by_role("status")).to_have_text("Saved")
+    assert secret.stored() == {"k": "old"}
+
+
 def test_a_save_that_arrives_late_does_not_replace_a_later_one(page: Page, server: Server) -> None:
     secret = Secret(page, server, "secret", "late", {"gone": "old", "k": "old"})
     secret.click("gone", "Remove")

@@ -319,6 +319,7 @@ def test_a_checked_path_gets_the_answer_of_its_request(page: Page, server: Serve
         ("sys/audit", {"sys/audit": no_sudo}, "", 403),
         ("auth/token/accessors", {"auth/token/accessors": "listsudo"}, "auth/token/accessors?list=true", 200),
         ("sys/seal-status", {"sys/seal-status": "read"}, "", 200),
+        ("sys/health", {"sys/health": "read"}, "sys/health?standbyok=true", 200),
         ("nowhere/app", {"nowhere/app": "No access"}, "", 403),
     ):
         page.get_by_label("Path").fill(typed)

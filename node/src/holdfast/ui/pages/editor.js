@@ -101,7 +101,7 @@ export async function editPage({ path, query, left }) {
   });
   const saveButton = submit("Save");
   const draft = new Draft(before, version ? null : before?.data ?? null);
-  const initial = rows.fingerprint();
+  let initial = rows.fingerprint();
   const hasChanges = () => rows.fingerprint() !== initial || draft.unconfirmed.length > 0;
   if (!left.aborted) guardChanges(hasChanges);
 
@@ -132,6 +132,7 @@ export async function editPage({ path, query, left }) {
         if (event.detail > 1) return; // The next key's button has moved under the pointer.
         rows.set(key, value);
         draft.accept(key, theirs);
+        initial = ""; // The first values would now be a change too.
         askAboutKeys(secret, { found, conflicts: conflicts.filter((other) => other !== key) });
       };
       const button = h("button", { type: "button", "aria-label": `Keep theirs for ${key}`, click }, "Keep theirs");

@@ -56,6 +56,7 @@ async function access(path) {
   const granted = [...new Set([...data[path], ...data[folder]])].filter((name) => name !== "deny" && rule(name).includes(name));
   const lackSudo = granted.filter((name) => help.needs_sudo?.includes(name === "create" ? "update" : name) && !rule(name).includes("sudo"));
   const allowed = new Set([...granted.filter((name) => !lackSudo.includes(name)), ...(help.needs_no_policy ?? [])]);
+  allowed.delete("header"); // A HEAD request has no capability of its own.
   if (allowed.size === 1) allowed.delete("sudo"); // Alone, it allows no request.
   return { allowed: [...allowed].sort(), lackSudo };
 }
