@@ -230,16 +230,15 @@ TYPES = cd build && ../$(BIN)/mypy --strict --explicit-package-bases --namespace
   --cache-dir "$$MYPY_CACHE_DIR/collection" \
   $(foreach kind,action filter module_utils modules plugin_utils,-p ansible_collections.holdfast.raft.plugins.$(kind))
 
-CONTROLLER_CODE := $(addprefix plugins/,action callback filter inventory lookup plugin_utils module_utils/_features/export_config) \
+CONTROLLER_CODE := $(addprefix plugins/,action callback filter inventory lookup plugin_utils) \
   roles/holdfast_node/files/build_archive.py
 
 .PHONY: check-collection
 check-collection:
 	$(TYPES)
-	@# Only export_config needs principals.py, and it runs only on the controller.
-	vermin -t=3.8- --no-tips --violations -q --exclude-regex /export_config/principals plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
-	@# ansible-core 2.17 supports controllers with Python 3.10.
-	vermin -t=3.10- --no-tips --violations -q $(CONTROLLER_CODE)
+	vermin -t=3.9- --no-tips --violations -q plugins/module_utils plugins/modules roles/holdfast_node/files/supervise.py
+	@# ansible-core 2.18 supports controllers with Python 3.11.
+	vermin -t=3.11- --no-tips --violations -q $(CONTROLLER_CODE)
 	yamllint -s .
 	antsibull-changelog lint
 

@@ -89,11 +89,11 @@ def seaweedfs() -> str:
 
 
 def oldest_python() -> str:
-    """Return the path of Python 3.8, the oldest that hosts may have.
+    """Return the path of Python 3.9, the oldest that hosts may have.
 
     Return "" if there is no micromamba or conda to install it.
     """
-    return from_conda_forge(PLACE.with_name("python-3.8"), "python3.8", "python=3.8") if _conda() else ""
+    return from_conda_forge(PLACE.with_name("python-3.9"), "python3.9", "python=3.9") if _conda() else ""
 
 
 def _conda() -> str:

@@ -43,7 +43,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {system: ubuntu-24.04, python: "3.10"}
+          - {system: ubuntu-24.04, python: "3.11"}
           - {system: macos-15, python: "3.15"}
     env:
       PYTHONPATH: ${{ github.workspace }}/build
@@ -67,11 +67,12 @@ jobs:
       - name: Download a release without asking the system for proxies
         run: gpg --version && python -m pytest tests/unit/roles/test_release_download.py -k proxies
       - name: Check that the converter says what it needs before it is installed
+        if: runner.os == 'macOS'
         shell: python
         run: |
           import pytest
           from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import converter
-          with pytest.raises(converter.RaftError, match="needs a controller with Linux and Python"):
+          with pytest.raises(converter.RaftError, match="needs a controller with Linux"):
               converter.install(None)
   slow:
     name: ${{ matrix.target }}

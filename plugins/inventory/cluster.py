@@ -136,7 +136,7 @@ from ..module_utils._http.client import Client, Settings
 from ..module_utils._http.proxy.url import Proxy
 from ..plugin_utils._ansible import vault_files
 
-Host = t.Dict[str, t.Any]
+Host = dict[str, t.Any]
 ENDINGS = ("holdfast.yml", "holdfast.yaml")
 PERMISSION_HINT = "The token needs the capability read on {}, which the policy holdfast-status gives it"
 

@@ -79,19 +79,19 @@ def _major_and_minor(version: str) -> tuple[int, ...]:
 
 
 def outdated(version: str, needed: str) -> str:
-    """Return an error message if ansible-core `version` does not satisfy `needed` (such as `>=2.17.0`), or ""."""
+    """Return an error message if ansible-core `version` does not satisfy `needed` (such as `>=2.18.0`), or ""."""
     oldest = _major_and_minor(needed)
     if _major_and_minor(version) >= oldest:
         return ""
     return (
         f"this is ansible-core {version}, and the collection holdfast.raft needs {'.'.join(map(str, oldest))} or "
         "later, so nothing was done: install a newer one beside it, and run the same command with "
-        f"{SUGGESTED_VENV}/bin/ansible-playbook. To install it, with Python 3.10 or later: python3 -m venv "
+        f"{SUGGESTED_VENV}/bin/ansible-playbook. To install it, with Python 3.11 or later: python3 -m venv "
         f"{SUGGESTED_VENV} && {SUGGESTED_VENV}/bin/pip install ansible-core requests 'cryptography<51'"
     )
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _prepare_run() -> None:
     """Check the version of ansible-core, and speed up the later imports. Every playbook begins with this lookup."""
     if error := outdated(__version__, yaml_load(RUNTIME.read_text())["requires_ansible"]):

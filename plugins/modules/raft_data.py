@@ -247,7 +247,7 @@ from ..module_utils._features.recover_quorum.server import Server, listening
 from ..module_utils._host import location
 from ..module_utils._host.checks import audit
 
-Result = t.Dict[str, t.Any]
+Result = dict[str, t.Any]
 NO_LOG = RaftLog(Position(0, 0), ())
 
 

@@ -319,7 +319,7 @@ from ..module_utils._cluster.raft.join_status import read_join_status
 from ..module_utils._cluster.session import Cluster, read_nodes
 from ..module_utils._http.client import Client, Settings
 
-State = t.Dict[str, t.Any]
+State = dict[str, t.Any]
 
 
 class JoinModule(MaskingModule):

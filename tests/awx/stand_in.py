@@ -28,7 +28,7 @@ DEFAULTS: dict[str, dict[str, t.Any]] = {  # The fields that an object has even 
     "execution_environments": {"credential": None, "pull": ""},
     "instance_groups": {"pod_spec_override": ""},
 }
-Item = t.Dict[str, t.Any]
+Item = dict[str, t.Any]
 
 
 class StandIn:

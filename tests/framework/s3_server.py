@@ -65,9 +65,10 @@ def running(weed: str, home: pathlib.Path, port: int, address: str = "127.0.0.1"
         own_tmp = ["--dev-bind", "/", "/", "--tmpfs", "/tmp", "--bind", str(home), str(home), "--ro-bind", weed, weed]
         command = [bwrap, *own_tmp, "--die-with-parent", *command]
     endpoint = f"http://{address}:{port}"
-    with (home / "log").open("wb") as log, subprocess.Popen(
-        command, cwd=home, stdout=log, stderr=log, env={"HOME": str(home)}
-    ) as server:
+    with (
+        (home / "log").open("wb") as log,
+        subprocess.Popen(command, cwd=home, stdout=log, stderr=log, env={"HOME": str(home)}) as server,
+    ):
         try:
             _create_bucket(endpoint, server, home / "log")
             yield endpoint

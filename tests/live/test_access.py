@@ -145,9 +145,10 @@ def test_the_same_changes_give_the_same_access(tmp_path, seed):
     start = [("POST", path, {"name": name}) for name in ENTITIES for path in ("identity/entity", "alias")]
     start += [("POST", f"auth/token/roles/{name}", {"allowed_entity_aliases": ["*"]}) for name in ROLES]
     history = []
-    with SingleServer(HOLDFAST, tmp_path / "own") as own, SingleServer(
-        os.environ["BAO_BIN"], tmp_path / "other"
-    ) as other:
+    with (
+        SingleServer(HOLDFAST, tmp_path / "own") as own,
+        SingleServer(os.environ["BAO_BIN"], tmp_path / "other") as other,
+    ):
         sides = Side(own), Side(other)
         for request in [*start, *(step(draw) for _step in range(STEPS))]:
             history.append(request)

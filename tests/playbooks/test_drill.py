@@ -197,9 +197,10 @@ def test_a_static_seal_needs_its_key_and_the_recovery_keys(program: str, tmp_pat
 @needs_live
 @pytest.mark.parametrize("program", LIVE_GATE if IS_VAULT else PRODUCTS)  # One key service is enough for holdfast.
 def test_a_transit_seal_is_used_while_its_service_runs(tmp_path: pathlib.Path, program: str) -> None:
-    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(
-        program, tmp_path / "server", {"transit": seal}
-    ) as server:
+    with (
+        transit_seal(LIVE, tmp_path / "service") as seal,
+        SingleServer(program, tmp_path / "server", {"transit": seal}) as server,
+    ):
         fill(server)
         snapshot = save(server, tmp_path / "a.snap")
         # Only the host knows the seal.
@@ -422,9 +423,10 @@ def test_a_database_keeps_users_whose_leases_have_expired_in_the_snapshot(
             return len(connection.execute("SELECT 1 FROM pg_roles WHERE rolname LIKE 'v-%'").fetchall())
 
     lease, log = 10, tmp_path / "audit.log"
-    with transit_seal(LIVE, tmp_path / "service") as seal, SingleServer(
-        LIVE, tmp_path / "server", {"transit": seal}
-    ) as server:
+    with (
+        transit_seal(LIVE, tmp_path / "service") as seal,
+        SingleServer(LIVE, tmp_path / "server", {"transit": seal}) as server,
+    ):
         enable_audit(server, "file", file_path=str(log))
         fill(server)
         server.request("POST", "sys/mounts/database", {"type": "database"}).raise_for_status()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The snapshot job and the drill on a host with Python 3.8.
+"""The snapshot job and the drill on a host with Python 3.9.
 
 Only the server's account may run its program.
 """
@@ -29,7 +29,7 @@ NOBODY = 65534
 
 @pytest.fixture
 def python() -> str:
-    return live_server.oldest_python() or pytest.skip("there is no micromamba or conda to install Python 3.8")
+    return live_server.oldest_python() or pytest.skip("there is no micromamba or conda to install Python 3.9")
 
 
 def test_every_module_for_hosts_loads_on_the_oldest_python(python: str, tmp_path: pathlib.Path) -> None:

@@ -206,9 +206,10 @@ def test_nobody_gains_a_permission(tmp_path: pathlib.Path) -> None:
 
 @live
 def test_what_holdfast_cannot_enforce_about_identity_stays_behind(tmp_path: pathlib.Path) -> None:
-    with SingleServer(LIVE, tmp_path / "old", settings={"raw_storage_endpoint": True}) as old, started(
-        HOLDFAST, tmp_path / "new"
-    ) as new:
+    with (
+        SingleServer(LIVE, tmp_path / "old", settings={"raw_storage_endpoint": True}) as old,
+        started(HOLDFAST, tmp_path / "new") as new,
+    ):
         accessors = {
             name: enable_jwt(old, name, "oidc" if name == "by-type" else "jwt")
             for name in ("jwt", "by-type", "by-group", "odd")

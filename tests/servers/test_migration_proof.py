@@ -44,7 +44,7 @@ from tools.generate import openbao_fields
 RUN, VALUE = "move-1", "a-secret-value"
 POLICY = 'path "kv/data/app/*" { capabilities = ["read"] }\npath "old/+/b" { capabilities = ["list", "update"] }'
 AUTOPILOT = "sys/storage/raft/autopilot/configuration"
-Json = t.Dict[str, t.Any]
+Json = dict[str, t.Any]
 SIGNER = ec.generate_private_key(ec.SECP256R1())
 PUBLIC_KEY = (
     SIGNER.public_key()
@@ -406,9 +406,10 @@ def test_the_check_names_what_openbao_does_not_declare(tmp_path: pathlib.Path) -
 @pytest.mark.gate
 @pytest.mark.skipif(product(LIVE) != "openbao", reason="only OpenBao can confirm its recorded fields")
 def test_the_recorded_fields_are_those_of_openbao(tmp_path: pathlib.Path) -> None:
-    with started(LIVE, tmp_path) as server, Reader(
-        Client(server.url, Settings(token=server.token, user_urls=(server.url,)))
-    ) as reader:
+    with (
+        started(LIVE, tmp_path) as server,
+        Reader(Client(server.url, Settings(token=server.token, user_urls=(server.url,)))) as reader,
+    ):
         declared = openbao_fields.fields(reader)
         if HAS_LDAP:
             assert declared == FIELDS

@@ -32,7 +32,6 @@ PLACE = ROOT / ".state" / "gates"
 OWN = f"{sys.version_info.major}.{sys.version_info.minor}"
 OWN_CORE = f"ansible-core=={importlib.metadata.version('ansible-core')}"
 CORES = {
-    "2.17": ("3.10", "3.11", "3.12"),
     "2.18": ("3.11", "3.12", "3.13"),
     "2.19": ("3.11", "3.12", "3.13"),
     "2.20": ("3.12", "3.13", "3.14"),
@@ -50,13 +49,6 @@ subprocess.run([sys.executable, "-m", "ensurepip"], stdout=subprocess.DEVNULL, c
 words = [word for word in sys.argv[1:] if word not in ("--no-setuptools", "--no-wheel")]
 sys.exit(subprocess.run([sys.executable, "-m", "pip", "install", *words]).returncode)
 """
-# These options leave out the tests that use the server's code, which needs Python 3.11.
-WITHOUT_SERVER = (
-    "--ignore=tests/unit/plugins/module_utils/host/test_host_config.py",
-    "--ignore=tests/unit/plugins/module_utils/host/test_integrity.py",
-    "-k=not test_the_server_reads_labelled_blocks_and_plain_hcl",
-    "-m=not postgres",
-)
 SIGN_IN_TESTS = "tests/clients/test_browser_sign_in.py"
 TERRAFORM_TESTS = "tests/clients/test_terraform.py"
 BUILDER = "ansible-builder==3.2.0"
@@ -321,9 +313,7 @@ def core(version: str, *tests: str) -> bool:
         return True
     programs = venv(f"core-{version}", f"ansible-core=={version}.*", *UNIT, python=found)
     search = os.pathsep.join([str(programs), os.environ["PATH"]])
-    arguments = [*(tests or ["tests/unit/plugins"])]
-    if found == python("3.10"):
-        arguments += WITHOUT_SERVER
+    arguments = tests or ["tests/unit/plugins"]
     return run(programs / "python", "-m", "pytest", "-q", "-n", "2", *arguments, PATH=search)
 
 

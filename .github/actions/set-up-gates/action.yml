@@ -14,6 +14,4 @@ runs:
         apt-get install -y -qq --no-install-recommends libfaketime logrotate
         micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python python=3.13
         ln -s /opt/python/bin/python3.13 /usr/local/bin/
-        micromamba create --yes --quiet --override-channels -c conda-forge -p /opt/python3.10 python=3.10
-        ln -s /opt/python3.10/bin/python3.10 /usr/local/bin/
     - uses: ./.github/actions/set-up-openbao

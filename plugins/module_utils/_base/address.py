@@ -14,7 +14,7 @@ DEFAULT_PORT = 8200
 SCHEME_PORTS = {"https": 443, "http": 80}
 DEFAULT_ADDRESS = "127.0.0.1:8200"  # of a listener
 LOOPBACK_FOR_WILDCARD = {"0.0.0.0": "127.0.0.1", "::": "::1", "": "127.0.0.1"}
-Endpoint = t.Tuple[str, int]
+Endpoint = tuple[str, int]
 
 
 def url(address: t.Any, port: int = DEFAULT_PORT, keep: bool = True) -> str:

@@ -25,7 +25,7 @@ MAX_ERRORS = 10_000  # `salvage` gives up after this many errors and skipped tok
 TRUE = ("true", "t", "1")
 _ESCAPE = re.compile(INTERPOLATION + r"""|\\(?:[abfnrtv"\\]|[0-7]{3}|x\w{2}|u\w{4}|U\w{8})""")
 
-Body = t.Tuple["Item", ...]
+Body = tuple["Item", ...]
 
 
 class Item(t.NamedTuple):

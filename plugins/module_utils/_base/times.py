@@ -20,7 +20,7 @@ def parse(text: str) -> datetime.datetime:
 
 
 def _extended_format(text: str) -> str:
-    """Return an ISO 8601 time with all separators and in whole seconds. Python 3.10 reads no other form."""
+    """Return an ISO 8601 time with all separators and in whole seconds. Python before 3.11 reads no other form."""
     text = re.sub(r"^(\d{4})(\d\d)(\d\d)", r"\1-\2-\3", text)
     text = re.sub(r"(?<=[T ])(\d\d)(\d\d)(\d\d)(?!\d)", r"\1:\2:\3", text)
     text = re.sub(r"(?<=[T +-])(\d\d)(\d\d)(?![\d.,])", r"\1:\2", text)

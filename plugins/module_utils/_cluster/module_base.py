@@ -58,7 +58,7 @@ try:
 except ImportError:  # before ansible-core 2.22
     register_secrets = None
 
-Spec = t.Dict[str, t.Dict[str, t.Any]]
+Spec = dict[str, dict[str, t.Any]]
 Action = t.Callable[[AnsibleModule], t.Mapping[str, t.Any]]
 
 

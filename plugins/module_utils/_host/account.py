@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Acting with the permissions of another account. The options of subprocess for this need Python 3.9."""
+"""Acting with the permissions of another account."""
 
 from __future__ import annotations
 

@@ -33,7 +33,7 @@ from .._plan.connection import Connection, Target
 from .._plan.inventory.paths import export_persistent_paths
 from .._plan.inventory.values import RunVariables, names
 
-Values = t.Dict[str, t.Any]
+Values = dict[str, t.Any]
 SHARES = ("shares_file", "shares_command")
 TOKEN = ("token", "token_file", "token_command")
 CONNECTION_OPTIONS = ("url", "ca_cert", *TOKEN)

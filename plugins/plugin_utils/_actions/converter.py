@@ -17,7 +17,7 @@ import sys
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.products import HOLDFAST
 from ...module_utils._host.installation import integrity
-from ...module_utils._host.installation.install_holdfast import MIN_PYTHON, PROBE_SCRIPT
+from ...module_utils._host.installation.install_holdfast import PROBE_SCRIPT
 from ...module_utils._host.installation.release import is_release
 from .._plan.inventory.cache import DEFAULT_CACHE, prepare_cache
 from .._plan.inventory.values import RunVariables
@@ -26,13 +26,11 @@ from .release.package import INSTALLER, Packages
 
 def check_controller() -> None:
     """Raise RaftError unless the controller can run the converter, which needs the same platform as a server."""
-    if sys.platform == "linux" and sys.version_info >= MIN_PYTHON:
-        return
-    raise RaftError(
-        f"converting a snapshot needs a controller with Linux and Python {'.'.join(map(str, MIN_PYTHON))} or later, "
-        f"and this one has {platform.system()} and Python {platform.python_version()}. Run the playbook on such a "
-        "controller, for example in a container"
-    )
+    if sys.platform != "linux":
+        raise RaftError(
+            f"converting a snapshot needs a controller with Linux, and this one has {platform.system()}. Run the "
+            "playbook on such a controller, for example in a container"
+        )
 
 
 def install(variables: RunVariables) -> str:

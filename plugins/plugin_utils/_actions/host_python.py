@@ -12,8 +12,8 @@ import typing as t
 # A Python that is too old cannot compile the module, unless Ansible's own check comes first.
 SYMPTOM = re.compile(r"(?m)^SyntaxError: |requires (a minimum of )?Python (version )?3\.\d+")
 ADVICE = (
-    "this host's Python is too old: install Python 3.8 or later (3.9 for ansible-core 2.20 or later), such as the "
-    "package python3.12 on RHEL 8, and name it in ansible_python_interpreter"
+    "this host's Python is too old: install Python 3.9 or later, such as the package python3.12 on RHEL 8, and "
+    "name it in ansible_python_interpreter"
 )
 
 

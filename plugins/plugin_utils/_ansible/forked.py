@@ -28,7 +28,7 @@ from ansible.plugins.action import ActionBase
 from ...module_utils._base.memory_file import memory_file
 from .versions import CORE
 
-Values = t.Dict[str, t.Any]
+Values = dict[str, t.Any]
 
 
 # This file uses private parts of ansible-core. With a version that has not been tested, modules run in the usual way.

@@ -18,7 +18,7 @@ from ...module_utils._cluster import module_base
 from ...module_utils._cluster.key_checks import stored_keys
 
 T = t.TypeVar("T")
-Target = t.Union[str, t.Callable[[module_base.Caller], t.Any]]  # the name of a module, or a function
+Target = str | t.Callable[[module_base.Caller], t.Any]  # the name of a module, or a function
 
 
 class RunModule(t.Protocol):

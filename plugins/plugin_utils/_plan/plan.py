@@ -10,8 +10,8 @@ import typing as t
 
 from ...module_utils._base.results import ClusterInfo
 
-Options = t.Dict[str, t.Any]  # the arguments for a module
-ModuleResult = t.Dict[str, t.Any]
+Options = dict[str, t.Any]  # the arguments for a module
+ModuleResult = dict[str, t.Any]
 PlanT = t.TypeVar("PlanT", bound="Plan")
 
 

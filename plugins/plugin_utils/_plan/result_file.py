@@ -24,7 +24,7 @@ except ImportError:  # Before ansible-core 2.22, the console hides nothing that 
     mask_secrets = str
 
 VARIABLE = "holdfast_report_file"
-Fields = t.Dict[str, t.Any]
+Fields = dict[str, t.Any]
 STARTED_AT = time.time()  # Ansible's main process loads this file before the first play.
 OWN_WORDS = ("started", "playbooks", "rule", "severity")  # No input reaches these fields, so they are never masked.
 

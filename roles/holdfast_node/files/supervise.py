@@ -288,12 +288,12 @@ def rest(asked: list[int], pause: float) -> float:
 def spawn(options: argparse.Namespace, notify: str) -> subprocess.Popen[bytes]:
     log = os.open(options.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_NOFOLLOW, 0o600)
     given = surroundings(options)
+    given["env"].update(HOLDFAST_CONFIG_HASH=options.hash, NOTIFY_SOCKET=notify)
     try:
         libc = ctypes.CDLL(None)
 
         def dies_with_its_supervisor() -> None:
-            given["preexec_fn"]()  # This comes first, because a change of the account clears the signal.
-            libc.prctl(PR_SET_PDEATHSIG, signal.SIGTERM)
+            libc.prctl(PR_SET_PDEATHSIG, signal.SIGTERM)  # This runs after the change of account, which would clear it.
 
         return subprocess.Popen(
             options.command,
@@ -301,7 +301,7 @@ def spawn(options: argparse.Namespace, notify: str) -> subprocess.Popen[bytes]:
             stdout=log,
             stderr=log,
             preexec_fn=dies_with_its_supervisor,
-            env={**given["env"], "HOLDFAST_CONFIG_HASH": options.hash, "NOTIFY_SOCKET": notify},
+            **given,
         )
     finally:
         os.close(log)
@@ -309,16 +309,11 @@ def spawn(options: argparse.Namespace, notify: str) -> subprocess.Popen[bytes]:
 
 def surroundings(options: argparse.Namespace) -> dict[str, t.Any]:
     """Return the subprocess arguments that set COMMAND's environment and account."""
-    account = pwd.getpwnam(options.user) if options.user and os.getuid() == 0 else None
-
-    def enter_account() -> None:  # subprocess has arguments for this only since Python 3.9.
-        os.umask(0o077)
-        if account:
-            os.setgroups([])
-            os.setregid(account.pw_gid, account.pw_gid)
-            os.setreuid(account.pw_uid, account.pw_uid)
-
-    return {"env": {**os.environ, **variables(options.environment)}, "preexec_fn": enter_account}
+    arguments: dict[str, t.Any] = {"env": {**os.environ, **variables(options.environment)}, "umask": 0o077}
+    if options.user and os.getuid() == 0:
+        account = pwd.getpwnam(options.user)
+        arguments.update(user=account.pw_uid, group=account.pw_gid, extra_groups=[])
+    return arguments
 
 
 def variables(path: pathlib.Path | None) -> dict[str, str]:

@@ -5,7 +5,7 @@ galaxy_info:
   description: Installs, configures and runs a holdfast, OpenBao or Vault server, even on hosts without internet access
   company: none
   license: GPL-3.0-or-later
-  min_ansible_version: "2.17"
+  min_ansible_version: "2.18"
   platforms:
     - name: Debian
       versions: [bookworm, trixie]

@@ -5,7 +5,7 @@ galaxy_info:
   description: Manages a small CA on the controller, with the certificates of the API listeners and their clients
   company: none
   license: GPL-3.0-or-later
-  min_ansible_version: "2.17"
+  min_ansible_version: "2.18"
   platforms:
     - name: Debian
       versions: [bookworm, trixie]

@@ -19,7 +19,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.status.hos
 NOW = 1_800_000_000
 DAY = 86400
 URL = {f"n{number}": f"https://10.0.0.{number}:8200" for number in (1, 2, 3, 4)}
-Changes = t.Dict[str, t.Any]
+Changes = dict[str, t.Any]
 
 # States of one server. The keys `node`, `probe`, `member`, `expected` and `report` change the fields of that record.
 DOWN = {

@@ -26,7 +26,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_clock import Cloc
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive, record
 from ansible_collections.holdfast.raft.tests.unit.plugins.http_stub import HttpStub, Request, server_context
 
-Reply = t.Tuple[int, t.Any]
+Reply = tuple[int, t.Any]
 NON_VOTERS = "autopilot/non-voters"
 RAFT = "sys/storage/raft"
 

@@ -24,7 +24,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 
 pytestmark = pytest.mark.slow
 
-Values = t.Dict[str, t.Any]
+Values = dict[str, t.Any]
 ROLE = "holdfast.raft.holdfast_node"
 SECRET = "planted"  # Every secret contains this word.
 WORDS = 'the file of production has 2 keys, "sealed": false, {static: {}} and [] in /srv/audit/requests.log'

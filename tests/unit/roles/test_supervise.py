@@ -269,20 +269,9 @@ def test_the_environment_is_passed_on_unchanged_in_a_locale_without_utf8(supervi
     assert done.returncode == 0, done.stderr
 
 
-AS_ON_PYTHON_3_8 = """
-import runpy, subprocess, sys
-def popen(*arguments, original=subprocess.Popen, **options):
-    if {"user", "group", "extra_groups", "umask"} & set(options):
-        raise OSError("Python 3.8 lacks these arguments")
-    return original(*arguments, **options)
-subprocess.Popen = popen
-runpy.run_path(sys.argv.pop(1), run_name="__main__")
-"""
-
-
 @pytest.mark.parametrize("verb", ["start", "check"])
-def test_the_account_and_umask_are_set_on_python_3_8(supervised: Supervised, verb: str) -> None:
-    arguments = [sys.executable, "-c", AS_ON_PYTHON_3_8, SUPERVISE, verb, "--user", "nobody"]
+def test_the_account_and_umask_are_set(supervised: Supervised, verb: str) -> None:
+    arguments = [sys.executable, SUPERVISE, verb, "--user", "nobody"]
     arguments += ["--run", supervised.run_dir, "--log", supervised.log]
     arguments += ["--", "/bin/sh", "-c", "echo $(umask) $(id -u) $(id -G); exit 1"]
     done = subprocess.run(arguments, capture_output=True, text=True, timeout=60, check=False)

@@ -136,9 +136,11 @@ def test_the_proxy_forwards_data_and_its_end_both_ways() -> None:
         reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         reserved.bind(("127.0.0.1", 0))
         front = reserved.getsockname()
-        with delay.delayed({front: server.getsockname()}, 0.01), socket.create_connection(
-            front, 120
-        ) as client, server.accept()[0] as peer:
+        with (
+            delay.delayed({front: server.getsockname()}, 0.01),
+            socket.create_connection(front, 120) as client,
+            server.accept()[0] as peer,
+        ):
             peer.settimeout(120)
             for sender, receiver in ((client, peer), (peer, client)):
                 sender.sendall(b"data" * 1000)

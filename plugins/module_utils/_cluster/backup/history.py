@@ -16,7 +16,7 @@ import typing as t
 
 from . import names
 
-Lineage = t.Tuple[str, ...]
+Lineage = tuple[str, ...]
 UNCONFIRMED = "?"
 
 

@@ -24,7 +24,7 @@ from . import membership
 from .planner import Step, Wanted
 
 # For each member that does not get its role back, the reason. The key is its node ID.
-Obstacles = t.Dict[str, str]
+Obstacles = dict[str, str]
 
 TIMEOUT_S = 60.0  # By default, autopilot gives a vote back within 20 seconds. The standbys need the remaining time.
 NOT_WAITING = "wait is false"

@@ -43,7 +43,7 @@ class Block(t.TypedDict):
     key_name: str
 
 
-Blocks = t.Dict[str, Block]  # by type of seal
+Blocks = dict[str, Block]  # by type of seal
 
 
 class HostSeal(t.TypedDict):

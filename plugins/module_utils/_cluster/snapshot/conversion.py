@@ -33,7 +33,7 @@ from ..session import try_node
 from . import compatibility
 from .metadata import Snapshot, SnapshotContents, read_snapshot
 
-Report = t.Dict[str, t.Any]
+Report = dict[str, t.Any]
 MAX_LOGINS = 20
 MAX_NAMES = 10
 Options = t.Mapping[str, t.Any]  # the values of SPEC

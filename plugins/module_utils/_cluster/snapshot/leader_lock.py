@@ -38,9 +38,10 @@ def cleared(path: str) -> t.Iterator[str]:
     with contextlib.ExitStack() as stack:
         try:
             copy = stack.enter_context(archive.temporary_copy(path))
-            with tarfile.open(path, "r|gz") as source, gzip.GzipFile(
-                fileobj=copy, mode="wb", compresslevel=1
-            ) as target:
+            with (
+                tarfile.open(path, "r|gz") as source,
+                gzip.GzipFile(fileobj=copy, mode="wb", compresslevel=1) as target,
+            ):
                 _copy(source, target)
             copy.flush()
         except (EOFError, OSError, tarfile.TarError, zlib.error) as exc:

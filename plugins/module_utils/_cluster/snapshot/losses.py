@@ -34,7 +34,7 @@ UNKNOWN = (
     "you use PKI or transit, repeat the revocations since then, and expect newer ciphertexts not to decrypt"
 )
 
-MountTable = t.Dict[str, t.Mapping[str, t.Any]]  # by UUID
+MountTable = dict[str, t.Mapping[str, t.Any]]  # by UUID
 
 
 class KeyRecords(SnapshotContents):

@@ -16,7 +16,7 @@ from ..._base.hcl import means_true
 from ..._base.products import VAULT, Product
 from ..._host.configuration import rendering
 
-Data = t.Dict[str, t.Any]
+Data = dict[str, t.Any]
 
 # The variables that override a setting, without their prefix, in the order of their precedence.
 VARIABLES = {

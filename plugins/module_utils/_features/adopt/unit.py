@@ -14,7 +14,7 @@ import typing as t
 from ..._base.errors import RaftError
 from ..._host.configuration import unit_file
 
-Directives = t.Dict[str, t.List[str]]
+Directives = dict[str, list[str]]
 
 SHELLS = ("sh", "bash", "dash")
 SECTIONS = ("Unit", "Service", "Install")

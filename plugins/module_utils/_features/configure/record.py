@@ -24,7 +24,7 @@ from . import mounts, passwords, slow_hash, spelling
 from .change import Change
 
 Hashes = t.Mapping[str, str]  # By field.
-Tables = t.Dict[str, t.Dict[str, Hashes]]  # By the name of the table, and then by path.
+Tables = dict[str, dict[str, Hashes]]  # By the name of the table, and then by path.
 
 MOUNT = "holdfast-config/"
 MOUNT_PATH = f"sys/mounts/{MOUNT.rstrip('/')}"

@@ -6,10 +6,9 @@
 
 from __future__ import annotations
 
+import graphlib
 import re
 import typing as t
-
-import graphlib
 
 from ..._base.errors import RaftError
 from ..configure import identity

@@ -32,7 +32,7 @@ LEAF = 2
 PAGE_SIZES = (4096, 8192, 16384, 65536)
 MAX_DEPTH = 32
 CONFIGURATION_ENTRY = 5  # the type of a log entry that changes the membership
-Items = t.Iterator[t.Tuple[bytes, bytes]]
+Items = t.Iterator[tuple[bytes, bytes]]
 T = t.TypeVar("T")
 
 

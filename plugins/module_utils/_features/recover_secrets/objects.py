@@ -22,7 +22,7 @@ DELETED = "deleted"
 DIFFERENT = "different"
 EQUAL = "equal"
 FAILED = "failed"
-Needs = t.Dict[str, t.Sequence[str]]
+Needs = dict[str, t.Sequence[str]]
 
 
 class Conflict(Exception):

@@ -14,7 +14,7 @@ MOUNT_FIELDS = ("type", "description", "local", "seal_wrap", "external_entropy_a
 SET_BY_SERVER = ("name", "version", "modified")  # In a policy.
 DEFAULTS: tuple[object, ...] = (None, 0, "", "0s", [], {})
 
-Fields = t.Dict[str, t.Any]
+Fields = dict[str, t.Any]
 
 
 class Digits(str):

@@ -38,7 +38,7 @@ from .target import ACCOUNT
 SETTINGS_ROOT = f"/etc/{ACCOUNT}"
 PROGRAM = "job.pyz"
 SYSTEM_PYTHON = "/usr/bin/python3"
-RUNS_THE_JOB = "import ctypes, http.client, ssl, sys, tarfile; sys.exit(sys.version_info < (3, 8))"
+RUNS_THE_JOB = "import ctypes, http.client, ssl, sys, tarfile; sys.exit(sys.version_info < (3, 9))"
 PUBLIC_FILE = Owner("root", "root", 0o644)
 PUBLIC_DIRECTORY = Owner("root", "root", 0o755)
 PRIVATE_FILE = Owner("root", ACCOUNT, 0o640)

@@ -43,7 +43,7 @@ PUBLIC_LINE = re.compile(
 )
 
 # The name and the labels of a setting or block, and its value.
-Entry = t.Tuple[t.Tuple[str, ...], t.Any]
+Entry = tuple[tuple[str, ...], t.Any]
 
 
 def has_secret(data: t.Any) -> bool:

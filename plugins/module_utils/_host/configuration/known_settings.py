@@ -13,7 +13,7 @@ from ..._base import hcl
 from . import rendering
 
 # Each name leads to the settings of its block, or to None if it takes a plain value. The name * stands for any.
-Names = t.Dict[str, t.Any]
+Names = dict[str, t.Any]
 
 
 def _names(words: str, **blocks: Names) -> Names:

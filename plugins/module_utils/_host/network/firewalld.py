@@ -14,7 +14,7 @@ from ..._base import progress
 from .backend import Firewall, Rule
 from .routes import contains
 
-Zones = t.Dict[str, t.List[str]]  # the lines that --list-all-zones prints for each zone
+Zones = dict[str, list[str]]  # the lines that --list-all-zones prints for each zone
 
 
 class Firewalld(Firewall):

@@ -128,7 +128,7 @@ def _package(describe: t.Callable[[], dict[str, t.Any]]) -> Package:
     return Package(description["path"], description["version"], description["extras"])
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _builder() -> types.ModuleType:
     """Load build_archive.py. It is also a standalone program for `make dist`, so it lives in the role."""
     path = COLLECTION / "roles" / "holdfast_node" / "files" / "build_archive.py"

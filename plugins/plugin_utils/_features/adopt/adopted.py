@@ -22,7 +22,7 @@ from ..._plan.inventory.references import scalars_in
 from ..._plan.inventory.unmanaged import DEFAULT_GROUP, PRODUCT_GROUPS
 from ..._plan.run_inputs import RETIRED
 
-Values = t.Dict[str, t.Any]
+Values = dict[str, t.Any]
 
 SECRETS = "adopted_secrets"
 ANCHOR = "cluster"
@@ -50,7 +50,7 @@ ADDRESS_SETTINGS = ("api_addr", "cluster_addr", "listener")
 CLUSTER_WIDE = ("holdfast_audit", "holdfast_release", "holdfast_seal")
 
 
-class _ClusterVariables(t.Dict[str, t.Any]):
+class _ClusterVariables(dict[str, t.Any]):
     """The variables that the members share with the retired hosts."""
 
 

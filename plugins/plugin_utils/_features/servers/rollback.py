@@ -74,5 +74,5 @@ def _restore_certificate(inputs: RunInputs, host: str, installed: bytes) -> None
         return
     key = secret_files.read(f"{inputs.paths.certificates.directory}/{host}.key")
     ca = secret_files.read(inputs.paths.certificates.ca)
-    if not certificate.validation_errors(installed, key, ca, datetime.datetime.now(datetime.timezone.utc)):
+    if not certificate.validation_errors(installed, key, ca, datetime.datetime.now(datetime.UTC)):
         write_credential(addresses.certificate_file(inputs, host), installed, 0o644)

@@ -44,7 +44,7 @@ SEAL_TYPES = "awskms static transit"
 AUDIT = "elide_list_responses file_path format hmac_accessor log_raw mode path prefix skip_test"
 
 # For each variable, the known keys of its dictionaries, by their paths in its value. `*` stands for any key or entry.
-Tables = t.Mapping[t.Tuple[str, ...], str]
+Tables = t.Mapping[tuple[str, ...], str]
 _SEAL: Tables = {(): SEAL_TYPES, ("*",): SEAL}
 _AUDIT: Tables = {("*", "options"): AUDIT}
 KEYS: t.Mapping[str, Tables] = {

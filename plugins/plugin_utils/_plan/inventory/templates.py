@@ -161,7 +161,7 @@ def _reason(error: AnsibleError) -> str:
     return f"it needs {missing}, which is undefined: define that, or correct its name"
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def role_defaults() -> dict[str, t.Any]:
     """Return the defaults of the role holdfast_node, not yet templated."""
     return dict(yaml_load(DEFAULTS.read_text(encoding="utf-8")))

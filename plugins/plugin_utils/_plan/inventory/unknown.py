@@ -91,7 +91,7 @@ def of_all_hosts(hostvars: t.Any) -> t.Iterator[Variables]:
     return (untemplated(hostvars, host) for host in hostvars)
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def suggestion(name: str) -> str:
     """Return the variable of which the unknown `name` is a close spelling, or an empty string.
 

@@ -92,7 +92,7 @@ def test_every_play_names_its_strategy() -> None:
 
 @pytest.mark.parametrize(
     ("version", "old"),
-    [("2.14.18", True), ("2.16.3", True), ("2.17.0b1", False), ("2.17.14", False), ("2.21.5", False), ("3.0.0", False)],
+    [("2.14.18", True), ("2.17.14", True), ("2.18.0b1", False), ("2.18.9", False), ("2.21.5", False), ("3.0.0", False)],
 )
 def test_an_outdated_ansible_core_is_detected(version: str, old: bool) -> None:
     needed = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text())["requires_ansible"]

@@ -120,7 +120,7 @@ def test_a_partial_failure_reports_the_written_policies(lab: Lab, monkeypatch: p
 
 
 def test_a_policy_can_be_a_dictionary(lab: Lab) -> None:
-    """ansible-core 2.17 converts the contents of a JSON file to a dictionary."""
+    """ansible-core 2.18 converts the contents of a JSON file to a dictionary."""
     cluster = lab.cluster("n1")
     policy = {"path": {"kv/*": {"capabilities": ["read"], "x": True}}}
     for wish in ({"name": "a", "policy": policy}, {"policies": {"a": policy}}):

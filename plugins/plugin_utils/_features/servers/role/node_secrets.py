@@ -109,7 +109,7 @@ def check_certificate(options: Values, contents: dict[str, str]) -> None:
         x509.require_library()
     except MissingLibrary as exc:
         raise RaftError(f"{exc} on the controller. Nothing was changed") from exc
-    now = datetime.datetime.now(datetime.timezone.utc)
+    now = datetime.datetime.now(datetime.UTC)
     errors = certificate.validation_errors(
         contents["tls_cert"].encode(), contents["tls_key"].encode(), contents["tls_ca"].encode(), now
     )

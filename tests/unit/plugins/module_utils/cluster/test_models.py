@@ -9,7 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import parse_node, parse_view, role_of
 
-Transcripts = t.List[t.Dict[str, t.Any]]
+Transcripts = list[dict[str, t.Any]]
 
 
 def body(transcripts: Transcripts, path: str, note: str, scenario: str = "cluster") -> dict[str, t.Any]:

@@ -51,8 +51,9 @@ def written(directory: pathlib.Path, **given: t.Any) -> pathlib.Path:
 
 def read(path: pathlib.Path, expression: str, **environment: str) -> t.Any:
     """Load a configuration with the server's parser, and evaluate `expression` on it."""
-    with mock.patch.object(sys, "path", [str(ROOT / "node" / "src"), *sys.path]), mock.patch.dict(
-        os.environ, environment
+    with (
+        mock.patch.object(sys, "path", [str(ROOT / "node" / "src"), *sys.path]),
+        mock.patch.dict(os.environ, environment),
     ):
         config = importlib.import_module("holdfast.config.load").load_config(path)
     value = eval(expression, {"config": config, "dataclasses": dataclasses})  # pylint: disable=eval-used

@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_fo
     replace_shares,
 )
 
-Format = t.Callable[[t.List[bytes], int], str]
+Format = t.Callable[[list[bytes], int], str]
 
 
 def shares(seed: str, count: int) -> list[bytes]:

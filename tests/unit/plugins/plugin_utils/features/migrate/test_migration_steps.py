@@ -49,7 +49,7 @@ def controller(monkeypatch, clock):
     monkeypatch.setattr(os, "fsync", lambda _file: None)
     clock.shortest_pause = 60
     monkeypatch.setattr(converter, "install", lambda _variables: "holdfast")
-    monkeypatch.setattr(converter, "sys", types.SimpleNamespace(platform="linux", version_info=(3, 11)))
+    monkeypatch.setattr(converter, "sys", types.SimpleNamespace(platform="linux"))
     # Each of the many runs would resolve the same paths again.
     monkeypatch.setattr(paths, "playbook_dir_variants", functools.cache(paths.playbook_dir_variants))
 
@@ -964,15 +964,14 @@ def test_the_checks_read_only_the_secrets_that_the_trial_has_found_large(tmp_pat
     assert world.checked_secrets[-1] == {"count": 7, "large": large}
 
 
-@pytest.mark.parametrize(("system", "python"), [("darwin", (3, 13)), ("linux", (3, 10))])
 @pytest.mark.parametrize("target", ["holdfast", "OpenBao"])
-def test_only_a_conversion_needs_more_of_the_controller(tmp_path, monkeypatch, system, python, target):
-    monkeypatch.setattr(converter, "sys", types.SimpleNamespace(platform=system, version_info=python))
+def test_only_a_conversion_needs_more_of_the_controller(tmp_path, monkeypatch, target):
+    monkeypatch.setattr(converter, "sys", types.SimpleNamespace(platform="darwin"))
     world = World(tmp_path, target=target)
     if target == "OpenBao":
         world.assert_moved(world.run())
         return
-    with pytest.raises(RaftError, match=r"needs a controller with Linux and Python 3\.11"):
+    with pytest.raises(RaftError, match="needs a controller with Linux"):
         world.run()
     assert not world.called("old raft_snapshot")
 

@@ -9,7 +9,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, conflicts
 
-Hosts = t.Dict[str, t.Dict[str, t.Any]]
+Hosts = dict[str, dict[str, t.Any]]
 
 
 def found(hosts: Hosts) -> list[str]:

@@ -3,12 +3,11 @@
 
 from __future__ import annotations
 
-import importlib
 import re
-import sys
 import typing as t
 
 import pytest
+import tomllib
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
@@ -101,7 +100,6 @@ def test_missing_extras_are_reported() -> None:
 
 def test_the_extras_match_the_server_package() -> None:
     """Every extra of the server has a lock file, and every lock file has an extra."""
-    tomllib = importlib.import_module("tomllib" if sys.version_info >= (3, 11) else "tomli")  # pytest installs tomli.
     project = tomllib.loads((ROOT / "node" / "pyproject.toml").read_text())["project"]
     extras = set(project["optional-dependencies"]) - {"dev"}
     locks = {
