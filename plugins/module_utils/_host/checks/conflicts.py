@@ -80,7 +80,7 @@ def find_conflict(options: t.Mapping[str, t.Any], paths: InstancePaths, pid: int
             f"port {endpoint(listen)[1]}, the {purpose} port of the node, is held by {holder}: stop that process, "
             f"{advice}"
         )
-        if holder.split()[0] in SERVERS:
+        if holder.program in SERVERS:
             message += ". To manage existing OpenBao and Vault servers, see docs/start/existing-cluster.md"
         if idle:
             command = f"systemctl disable --now {paths.unit}"
@@ -152,8 +152,25 @@ def _other_configuration(directories: t.Iterable[str]) -> str:
     return ""
 
 
-def holder_of(listen: str, pid: int, configuration: str, sockets: list[Listener] | None = None) -> str:
-    """Describe the process that blocks the listen address `listen`, or return "" if there is none.
+class Holder(t.NamedTuple):
+    """The process that holds a port. `pid` is 0 and `program` is empty if this account may not inspect it."""
+
+    pid: int
+    uid: int
+    program: str
+
+    def __str__(self) -> str:
+        if self.pid:
+            return f"{self.program} (PID {self.pid})"
+        try:
+            account = pwd.getpwuid(self.uid).pw_name
+        except KeyError:
+            account = str(self.uid)
+        return f"a process of the account {account}, which this task may not inspect"
+
+
+def holder_of(listen: str, pid: int, configuration: str, sockets: list[Listener] | None = None) -> Holder | None:
+    """Return the process that blocks the listen address `listen`, if there is one.
 
     The node's own process, identified by `pid` and `configuration`, does not count. `sockets` is a recent result of
     `listeners`.
@@ -165,10 +182,10 @@ def holder_of(listen: str, pid: int, configuration: str, sockets: list[Listener]
             holder = process_of(listener.inode, pid)
             is_own = holder == pid if holder else _looks_like_own(listener, pid, configuration)
             if not is_own:
-                holders.append(_described(holder, listener.uid))
+                holders.append(Holder(holder, listener.uid, text_of(f"/proc/{holder}/comm").strip()))
             elif listener.place in wanted:
-                return ""  # the node already listens there, so other listeners do not matter
-    return holders[0] if holders else ""
+                return None  # the node already listens there, so other listeners do not matter
+    return holders[0] if holders else None
 
 
 def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
@@ -181,16 +198,6 @@ def _looks_like_own(listener: Listener, pid: int, configuration: str) -> bool:
         return False
     addresses = ConfigFile(configuration).listen_addresses
     return listener.uid == owner.uid and any(listener.place in resolved(address) for address in addresses)
-
-
-def _described(pid: int, uid: int) -> str:
-    if pid:
-        return f"{text_of(f'/proc/{pid}/comm').strip()} (PID {pid})"
-    try:
-        account = pwd.getpwuid(uid).pw_name
-    except KeyError:
-        account = str(uid)
-    return f"a process of the account {account}, which this task may not inspect"
 
 
 def process_of(inode: str, first: int) -> int:

@@ -17,7 +17,7 @@ from ..._base.address import DEFAULT_ADDRESS, endpoint, overlap
 from ..._base.errors import NotPossible, RaftError
 from ..._base.products import HOLDFAST
 from ..._base.results import Obstacle
-from ..checks.conflicts import holder_of, is_local, resolved
+from ..checks.conflicts import Holder, holder_of, is_local, resolved
 from ..facts import text_of
 from ..log import MAX_QUOTE
 from . import permissions
@@ -152,13 +152,12 @@ def check_ports(launch: Launch) -> t.Iterator[Obstacle]:
                 yield obstacle("port", cause, "Stop that program, or give it another port")
 
 
-def _is_the_server(launch: Launch, holder: str) -> bool:
+def _is_the_server(launch: Launch, holder: Holder) -> bool:
     """Return whether a port's holder is this server, which may have been started by hand or a moment ago.
 
     Raises NotPossible if this account cannot tell.
     """
-    pid = "".join(re.findall(r"\(PID (\d+)\)$", holder))
-    if not pid and launch.server.service.pid != launch.pid:
+    if not holder.pid and launch.server.service.pid != launch.pid:
         raise NotPossible("the server has just started, and this account may not see its sockets")
-    command = text_of(f"/proc/{pid or 0}/cmdline")
+    command = text_of(f"/proc/{holder.pid}/cmdline")
     return any(file in command for file in launch.settings.files)

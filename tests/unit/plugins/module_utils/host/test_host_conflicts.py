@@ -58,9 +58,9 @@ def test_the_process_that_holds_a_port_is_identified(listens: str, wanted: str, 
         stranger.bind((listens, 0))
         stranger.listen()
         address = f"{wanted}:{stranger.getsockname()[1]}"
-        assert neighbours.holder_of(address, 0, "") == (f"{PROGRAM} (PID {os.getpid()})" if taken else "")
-        assert neighbours.holder_of(address, os.getpid(), "") == "", "it is the node itself"
-    assert neighbours.holder_of(address, 0, "") == ""
+        assert neighbours.holder_of(address, 0, "") == ((os.getpid(), os.geteuid(), PROGRAM) if taken else None)
+        assert neighbours.holder_of(address, os.getpid(), "") is None, "it is the node itself"
+    assert neighbours.holder_of(address, 0, "") is None
 
 
 def test_a_port_holder_is_reported_without_permission_to_inspect_it(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -72,9 +72,9 @@ def test_a_port_holder_is_reported_without_permission_to_inspect_it(monkeypatch:
             f'listener "tcp" {{ address = "127.0.0.1:1" cluster_address = "{place}" }}'
             for place in (address, "127.0.0.1:2")
         )
-        assert neighbours.holder_of(address, os.getpid(), own) == ""
+        assert neighbours.holder_of(address, os.getpid(), own) is None
         for pid, configuration in ((os.getpid(), other), (0, own)):
-            assert "which this task may not inspect" in neighbours.holder_of(address, pid, configuration)
+            assert "which this task may not inspect" in str(neighbours.holder_of(address, pid, configuration))
 
 
 def test_a_unit_left_by_an_earlier_attempt_is_reported(
