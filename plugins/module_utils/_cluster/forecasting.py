@@ -30,7 +30,7 @@ JOINER_FILES = ("leader_client_cert_file", "leader_client_key_file")
 
 @dataclasses.dataclass(frozen=True)
 class Forecast:
-    """What the earlier tasks of a run in check mode would have done."""
+    """The changes that the earlier tasks of a run in check mode would have made."""
 
     started: t.Sequence[str] = ()  # API addresses
     empty: t.Sequence[str] = ()  # those of the started servers that have no data

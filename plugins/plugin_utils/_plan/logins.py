@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a recovery says about a token that its end may need, and that only the recovered cluster can give. No I/O."""
+"""The messages about a token that a recovery may need, and that only the recovered cluster can give. No I/O."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What the controller knows of snapshots that the host which makes the choice may not see. No I/O.
+"""The controller's knowledge of snapshots that the host which makes the choice may not see. No I/O.
 
 A target directory may be each host's own, and a mount may have vanished.
 """

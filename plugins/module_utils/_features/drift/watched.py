@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What the search for drift reads, and the permissions for that. This module does no I/O.
+"""The paths that the search for drift reads, and the permissions for them. This module does no I/O.
 
 It reads what an export would write. The routes are fixed here, so that a policy can be printed before its mounts
 exist, and still suffices after an upgrade of the servers.

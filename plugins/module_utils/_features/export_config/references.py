@@ -18,7 +18,7 @@ WORD = re.compile(r"[\w-]+")
 
 @dataclasses.dataclass
 class Targets:
-    """What entries may refer to, but what an export does not create.
+    """The objects that entries may refer to, but that an export does not create.
 
     `generated` has the path of each object by its generated ID, and `issuer_names` each issuer's name by its ID.
     """

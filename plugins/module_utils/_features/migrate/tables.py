@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""What the proof reads from each type of mount, and what each product lacks. This module does no I/O.
+"""The paths that the proof reads from each type of mount, and those that each product lacks. This module does no I/O.
 
 Only paths that issue no credentials and change nothing belong here. The settings that a mount declares are read too;
 see schema.py.

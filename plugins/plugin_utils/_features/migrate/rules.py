@@ -177,7 +177,7 @@ def format_error(inputs: RunInputs, info: ClusterInfo) -> str:
 
 
 class Facts(t.NamedTuple):
-    """What decides whether the new cluster can take the old one's data.
+    """The facts that decide whether the new cluster can take the old one's data.
 
     The proofs are results of raft_keys_info, both with the new cluster's seal key. `contents` is what a
     restore would destroy.
