@@ -24,7 +24,7 @@ HAS_LATEST = (
     7,
 )  # That version also reloads a plugin on the standbys, and can reload a mount that lacked its plugin.
 RELOAD = "sys/plugins/reload/backend"
-Versions = t.Mapping[t.Tuple[str, str], str]  # by the kind and the type of a plugin
+Versions = t.Mapping[tuple[str, str], str]  # by the kind and the type of a plugin
 
 
 class Mount(t.NamedTuple):

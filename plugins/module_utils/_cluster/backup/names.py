@@ -81,7 +81,7 @@ class SnapshotName:
         return f"{self.stem}-{timestamp}{occasion}.{self.ending}"
 
 
-@functools.lru_cache(maxsize=None)  # One choice reads each of many thousand names several times.
+@functools.cache  # One choice reads each of many thousand names several times.
 def _parse(file: str) -> SnapshotName | None:
     match = NAME.fullmatch(file)
     if not match:
@@ -97,7 +97,7 @@ def _parse(file: str) -> SnapshotName | None:
     return SnapshotName(int(moment.timestamp()), match["cluster"], match["id"], history, occasion, match["ending"])
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def file_safe(cluster: str) -> str:
     """Return a cluster's name as it appears in the names of files and systemd units."""
     return re.sub(r"[^A-Za-z0-9_.-]|^[.-]", "_", cluster)
