@@ -39,6 +39,7 @@ from ..plugin_utils._actions.controller import (
     use_controller,
     with_api_defaults,
     with_listed_servers,
+    with_watched_servers,
 )
 from ..plugin_utils._actions.progress import showing_meters
 from ..plugin_utils._actions.proxy.action import routes_despite_become, uses_proxy
@@ -117,17 +118,23 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             is_own_account = self._is_local() and not internals.become_plugin(self)
             environment = self._environment() if is_own_account else internals.task_environment(self)
             self._task.args = with_listed_servers(self._task.args, api, environment, is_own_account)
+        if self._module() == "raft_unseal" and forecast.is_users_play(values):
+            self._task.args = with_watched_servers(self._task.args, api)
         return values
 
     def _task_lock(self, values: Values) -> t.ContextManager[None]:
         """Return the context in which no other task changes this task's cluster, if the task needs that."""
-        if self._task.check_mode or not task_lock.is_needed(self._module(), self._task.args):
+        if self._task.check_mode:
             return contextlib.nullcontext()
 
         def raft_info(options: Values) -> Values:
             result: Values = self._execute_module("holdfast.raft.raft_info", options, task_vars=values)
             return result
 
+        if self._module() == "raft_unseal" and "watched" in self._task.args and forecast.is_users_play(values):
+            return task_lock.unsealing(self._task.args, raft_info)
+        if not task_lock.is_needed(self._module(), self._task.args):
+            return contextlib.nullcontext()
         host = "" if self._is_local() else str(self._task.delegate_to or values["inventory_hostname"])
         return task_lock.holding(self._module(), self._task.args, self._environment(), host, raft_info)
 

@@ -152,7 +152,8 @@ notes:
     controller, and only then read the cluster. They recognise it by their addresses and by its ID. A task waits for at
     most its C(wait_timeout), or 300 seconds if it sets none, and then fails without a change.
   - That lock does not cover another controller, account or AWX job, a task with C(async), or commands given by hand.
-    Nor does it cover servers that are not initialised and that no task names together.
+    Nor does it cover servers that are not initialised and that no task names together, or a module that goes on after
+    its task was killed or has reached the task keyword C(timeout).
 """
 
     ONE = r"""

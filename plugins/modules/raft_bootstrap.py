@@ -36,7 +36,8 @@ options:
       - Otherwise the module waits for unreachable peers. If a peer stays unreachable, nothing is initialised, because
         that peer might be initialised already.
       - The addresses in the variable C(holdfast_api) are peers too, unless this option is an empty list. They are also
-        left out for a O(url) that is not among them, if the task has its own peers or another place for the keys.
+        left out for a O(url) that is not among them, if the task has its own peers, or names another key store than
+        C(holdfast_api) does.
     type: list
     elements: str
     default: []

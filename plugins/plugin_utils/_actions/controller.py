@@ -133,7 +133,7 @@ def with_listed_servers(
     """Return raft_bootstrap's arguments, with the servers of `api` among its `peers`, and the first as its default.
 
     An empty `peers` stays empty. A task is for another cluster if its address is not listed, and it has its own peers
-    or its own place for the keys. On another host or account, `environment` may lack an address that the module gets.
+    or another key store than `api`. On another host or account, `environment` may lack an address that the module gets.
     """
     listed = names(api.get("url"))
     url = str(arguments.get("url") or client_variables.value(environment, "ADDR"))
@@ -141,11 +141,21 @@ def with_listed_servers(
         url = listed[0]
         arguments = {"url": url, **arguments}
     peers = names(arguments.get("peers"))
-    has_own_keys = any(arguments.get(name) != api.get(name) for name in SHARES if arguments.get(name) or api.get(name))
+    own_store, listed_store = (source.get("shares_file") or source.get("shares_command") for source in (arguments, api))
+    has_own_keys = own_store and listed_store and own_store != listed_store
     is_unlisted = bool(url) and not have_common_url([url], listed)
     if not listed or arguments.get("peers") == [] or (is_unlisted and (peers or has_own_keys)):
         return arguments
     return {**arguments, "peers": [*peers, *(peer for peer in listed if not have_common_url([peer], [url, *peers]))]}
+
+
+def with_watched_servers(arguments: Values, api: t.Mapping[str, t.Any]) -> Values:
+    """Return raft_unseal's arguments, so that a task for some of the servers of `api` looks for a leader among all."""
+    urls = names(arguments.get("url"))
+    others = [url for url in names(api.get("url")) if not have_common_url([url], urls)]
+    if others and have_common_url(urls, names(api["url"])):
+        return {"watched": [*urls, *others], **arguments}
+    return arguments
 
 
 def api_error(api: object) -> str:

@@ -14,7 +14,7 @@ import typing as t
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ...module_utils._base.address import url_key
+from ...module_utils._base.address import have_common_url, url_key
 from ...module_utils._cluster import client_variables
 from .._plan import lock
 from .._plan.inventory.values import names
@@ -22,6 +22,7 @@ from .controller import Values
 
 TIMEOUT_S = 300.0  # For a task without wait_timeout.
 STATUS_TIMEOUT_S = 5.0
+UNSEAL_STATUS_TIMEOUT_S = 2.0  # A dead host must hardly delay the others.
 LOOPBACK = ("127.0.0.1", "::1")
 STATUS_OPTIONS = (
     *("ca_cert", "ca_path", "client_cert", "client_key", "tls_server_name", "validate_certs"),
@@ -57,18 +58,32 @@ def holding(
         urls += names(arguments.get("peers"))
         identities = [f"{host} {arguments['shares_file']}"] if arguments.get("shares_file") else []
     else:  # The task of each host may have an address of its own.
-        identities = _cluster_ids(urls, arguments, raft_info)
+        nodes = _read_nodes(urls, arguments, raft_info, STATUS_TIMEOUT_S)
+        identities = [node["cluster_id"] for node in nodes if node["cluster_id"]]
     identities += [_server_name(url, host) for url in urls]
     return lock.holding(identities, ", ".join(urls) or host, _timeout(arguments))
 
 
-def _cluster_ids(urls: list[str], arguments: Values, raft_info: t.Callable[[Values], Values]) -> list[str]:
-    """Return the IDs that the unsealed servers report. The task's own module explains why none responds."""
+def unsealing(arguments: Values, raft_info: t.Callable[[Values], Values]) -> t.ContextManager[None]:
+    """Return a context manager in which one task at a time unseals servers beside a leader.
+
+    Otherwise two old members could elect a second leader. A task waits for nothing while no leader serves.
+    """
+    urls = names(arguments["url"])
+    nodes = _read_nodes(names(arguments["watched"]), arguments, raft_info, UNSEAL_STATUS_TIMEOUT_S)
+    has_work = any(node["reachable"] and node["sealed"] for node in nodes if have_common_url([node["url"]], urls))
+    identities = [f"unseal {node['cluster_id']}" for node in nodes if has_work and node["is_leader"]]
+    return lock.holding(identities, ", ".join(urls), _timeout(arguments))
+
+
+def _read_nodes(
+    urls: list[str], arguments: Values, raft_info: t.Callable[[Values], Values], timeout: float
+) -> list[Values]:
+    """Return the servers' public status. The task's own module explains why that cannot be read."""
     options = {name: arguments[name] for name in STATUS_OPTIONS if name in arguments}
     if urls:
         options["url"] = urls
-    status = raft_info({**options, "nodes_only": True, "status_timeout": STATUS_TIMEOUT_S})
-    return [node["cluster_id"] for node in status.get("nodes", []) if node["cluster_id"]]
+    return list(raft_info({**options, "nodes_only": True, "status_timeout": timeout}).get("nodes", []))
 
 
 def _server_name(url: str, host: str) -> str:

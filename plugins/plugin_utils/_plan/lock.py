@@ -110,7 +110,7 @@ class _Run:
 
 
 class _Task(contextlib.ExitStack):
-    """The locks of one task, which end with its block, or with the worker and its module."""
+    """The locks of one task, which end with its block or its worker."""
 
     def holds(self, _name: str) -> bool:
         return False
@@ -173,8 +173,8 @@ def holding(identities: t.Iterable[str], cluster: str, timeout: float) -> t.Iter
 def _try_task_locks(task: _Task, names: list[str], cluster: str) -> bool:
     """Try to take a task's locks. Return False if another task holds one of them."""
     try:
-        if sys.platform == "linux" and not all(_bind(name, task) for name in names):
-            return False
+        if sys.platform == "linux":  # Like a loopback address, the socket belongs to a network namespace.
+            return all(_bind(name, task) for name in names)
         for name in names:
             _flock(f"{_user_directory()}/{name}", _describe_run(), is_temporary=True, owner=task)
     except _Busy:

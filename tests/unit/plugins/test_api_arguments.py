@@ -97,7 +97,7 @@ def test_every_module_gets_the_tls_server_name(module: str) -> None:
         (["a", "b"], {"url": "b", "peers": []}, {}, {}),
         (["a", "b"], {"url": "c", "peers": ["d"]}, {}, {}),
         (["a", "b"], {"url": "c", "shares_file": "other"}, {}, {}),
-        (["a", "b"], {"shares_file": None, "return_shares": True}, {"VAULT_ADDR": "c"}, {}),
+        (["a", "b"], {"shares_file": None, "return_shares": True}, {"VAULT_ADDR": "c"}, {"peers": ["a", "b"]}),
         ([], {}, {}, {}),
     ],
 )

@@ -71,6 +71,20 @@ def test_two_hosts_initialise_one_cluster(lab, tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
+def test_the_tasks_of_two_hosts_unseal_only_one_server_that_does_not_follow(lab, tmp_path, monkeypatch):
+    cluster = lab.cluster("n1", "n2", "n3")
+    old_members = [lab.nodes["n2"], lab.nodes["n3"]]
+    for node in old_members:
+        node.sealed = True
+        node.stuck_at = cluster.index - 1
+    delay(monkeypatch, "unseal", 4)
+    task = {"holdfast.raft.raft_unseal": lab.params(url=OWN_URL, shares=cluster.shares, wait_timeout=6)}
+    status, text = run(tmp_path, old_members, task, holdfast_api={"url": lab.params(cluster)["url"]})
+    assert sorted(node.sealed for node in old_members) == [False, True], text
+    assert status != 0
+
+
+@pytest.mark.slow
 def test_the_tasks_of_two_clusters_do_not_wait(lab, tmp_path, monkeypatch):
     clusters = {"a1": lab.cluster("a1", "a2"), "b1": lab.cluster("b1", "b2")}
     barrier = delay(monkeypatch, "_change", 60)

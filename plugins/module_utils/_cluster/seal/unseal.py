@@ -56,9 +56,9 @@ def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
     """Return as many distinct keys as the threshold of `node`. Raises KeyStoreError if there are too few."""
     distinct = list(dict.fromkeys(shares))
     if len(distinct) < node.threshold:
+        advice = ". To give one at a time, use raft_unseal with partial=true" if distinct else ""
         raise KeyStoreError(
-            f"{node.url} needs {node.threshold} different unseal keys, {len(distinct)} were given. To give one at a "
-            "time, use raft_unseal with partial=true"
+            f"{node.url} needs {node.threshold} different unseal keys, {len(distinct)} were given{advice}"
         )
     return distinct[: node.threshold]
 

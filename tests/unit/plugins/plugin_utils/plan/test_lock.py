@@ -265,7 +265,7 @@ def test_a_task_holds_its_identities_until_it_ends(user_directory):
         assert (is_free("a"), is_free("b", "c"), is_free("c")) == (False, False, True)
         raise KeyError
     assert is_free("a", "b")
-    assert list(user_directory.iterdir()) == []
+    assert list(user_directory.glob("*")) == []
 
 
 @pytest.mark.usefixtures("start")
