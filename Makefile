@@ -48,7 +48,7 @@ unexport VAULT_TOKEN BAO_TOKEN VAULT_CACERT BAO_CACERT
 $(PLAYBOOK_TARGETS): export HOLDFAST_LOCAL_MAKE := 1
 endif
 
-# Without its cache of compiled code, a playbook needs a fifth longer. Container images often turn that off.
+# Without its cache of compiled code, each playbook compiles hundreds of files. Container images often turn that off.
 $(PLAYBOOK_TARGETS): export PYTHONDONTWRITEBYTECODE :=
 
 # Look for PYTHON before .venv is added to PATH, because that has programs of the same names.
