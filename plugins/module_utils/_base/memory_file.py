@@ -7,6 +7,8 @@
 from __future__ import annotations
 
 import ctypes
+import fcntl
+import json
 import os
 import sys
 import tempfile
@@ -28,3 +30,31 @@ def memory_file() -> t.BinaryIO:
     if descriptor < 0:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
     return open(descriptor, "w+b")
+
+
+class SharedLog:
+    """A list of JSON values in memory, which a process shares with its forks. It keeps nothing until it is opened."""
+
+    def __init__(self) -> None:
+        self._file: t.BinaryIO | None = None
+
+    @property
+    def is_open(self) -> bool:
+        return self._file is not None
+
+    def open(self) -> None:
+        self._file = memory_file()
+        fcntl.fcntl(self._file, fcntl.F_SETFL, os.O_APPEND)
+
+    def add(self, value: object) -> None:
+        """Add a value. It is one appended line, so parallel writers need no lock."""
+        if self._file:
+            os.write(self._file.fileno(), json.dumps(value).encode() + b"\n")
+
+    def values(self, start: int = 0) -> list[t.Any]:
+        """Return the values from the position `start` on."""
+        if not self._file:
+            return []
+        descriptor = self._file.fileno()
+        *lines, _unfinished = os.pread(descriptor, os.fstat(descriptor).st_size, 0).split(b"\n")
+        return [json.loads(line) for line in lines[start:]]

@@ -11,14 +11,11 @@ output for as long as the cluster accepts that, and a task without a leader eith
 from __future__ import annotations
 
 import dataclasses
-import fcntl
-import json
-import os
 import time
 import typing as t
 
 from .._base.errors import ApiError, KeyStoreError, Unreachable
-from .._base.memory_file import memory_file
+from .._base.memory_file import SharedLog
 from .._base.symptoms import NO_VALID_TOKEN
 from .._base.waiter import Waiter
 from .._http.client import Client, Settings
@@ -40,28 +37,13 @@ class Call(t.NamedTuple):
     token: str
 
 
-class Calls:
-    """The calls of one run, in a file in memory that its forks inherit. It keeps nothing until it is opened."""
-
-    def __init__(self) -> None:
-        self._file: t.BinaryIO | None = None
-
-    def open(self) -> None:
-        self._file = memory_file()
-        fcntl.fcntl(self._file, fcntl.F_SETFL, os.O_APPEND)
-
-    def add(self, call: Call) -> None:
-        if self._file:
-            os.write(self._file.fileno(), json.dumps(call).encode() + b"\n")
+class Calls(SharedLog):
+    """The calls of one run."""
 
     def last(self, command: list[str], urls: t.Sequence[str]) -> Call | None:
         """Return the last call of this command for a cluster that has one of these addresses."""
-        if not self._file:
-            return None
-        descriptor = self._file.fileno()
-        *lines, _unfinished = os.pread(descriptor, os.fstat(descriptor).st_size, 0).split(b"\n")
-        for line in reversed(lines):
-            call = Call(*json.loads(line))
+        for fields in reversed(self.values()):
+            call = Call(*fields)
             if call.command == command and set(call.urls) & set(urls):
                 return call
         return None

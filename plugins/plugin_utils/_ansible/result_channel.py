@@ -11,47 +11,33 @@ a file in memory, which Ansible's main process opens and its workers inherit.
 from __future__ import annotations
 
 import contextlib
-import fcntl
-import json
-import os
 import typing as t
 
-from ...module_utils._base.memory_file import memory_file
+from ...module_utils._base.memory_file import SharedLog
 
 Kind = t.Literal["begun", "reported", "objects", "warning", "summary_warnings"]
 
 
-class Channel:
+class Channel(SharedLog):
     """A queue with many writers and one reader. It drops the messages until the reader has opened it."""
 
     def __init__(self) -> None:
-        self._file: t.BinaryIO | None = None
-        self._offset = 0
+        super().__init__()
+        self._received = 0
         self._summary_warnings: list[str] | None = None
 
-    @property
-    def is_open(self) -> bool:
-        return self._file is not None
-
     def open(self) -> None:
-        self._file = memory_file()
-        self._offset = 0
-        fcntl.fcntl(self._file, fcntl.F_SETFL, os.O_APPEND)
+        super().open()
+        self._received = 0
 
     def send(self, kind: Kind, data: object) -> None:
-        """Add a message. It is one appended line, so parallel tasks need no lock."""
-        if self._file:
-            os.write(self._file.fileno(), json.dumps([kind, data]).encode() + b"\n")
+        self.add([kind, data])
 
     def receive(self) -> list[tuple[Kind, t.Any]]:
         """Return the messages since the last call."""
-        if not self._file:
-            return []
-        descriptor = self._file.fileno()
-        text = os.pread(descriptor, os.fstat(descriptor).st_size - self._offset, self._offset)
-        *lines, unfinished_line = text.split(b"\n")
-        self._offset += len(text) - len(unfinished_line)
-        return [tuple(json.loads(line)) for line in lines]
+        messages = self.values(self._received)
+        self._received += len(messages)
+        return [tuple(message) for message in messages]
 
     def warn(self, text: str) -> None:
         if self._summary_warnings is None:
