@@ -49,12 +49,14 @@ def check(
     """
     _check_removed(settings, old_plugins, mounts)
     try:
-        errors = [*seal_errors(settings), *_mount_errors(settings, old_plugins, mounts, data_dir)]
+        unusable_seals = list(seal_errors(settings))
+        mount_errors = _mount_errors(settings, old_plugins, mounts, data_dir)
     except (RaftError, OSError) as exc:
         raise Refused(
             f"{title} could not be asked which types it has: {exc}. The server was not restarted. Correct that, and "
             f"run again. {OVERRIDE}"
         ) from None
+    errors = [*unusable_seals, *mount_errors.values()]
     if not errors:
         return
     remedy = "Disable these mounts, or keep the old version"
@@ -64,14 +66,17 @@ def check(
             "(docs/start/releases.md). Or stop using it, or keep the old version"
         )
     if managed is not None and os.path.basename(settings.program) == OPENBAO.program:
-        remedy = _managed_remedy(settings, mounts, managed) or remedy
+        seals = needed_seals(settings) if unusable_seals else []
+        remedy = _managed_remedy(settings, seals, list(mount_errors), managed) or remedy
     raise Refused(f"{title} cannot serve {'; '.join(errors)}. The server was not restarted. {remedy}. {OVERRIDE}")
 
 
-def _managed_remedy(settings: Settings, mounts: t.Sequence[Mount], managed: t.Sequence[managed_plugins.Plugin]) -> str:
-    """Return the next step if holdfast_plugins can provide a type, or has a version that a mount does not ask for."""
+def _managed_remedy(
+    settings: Settings, seals: t.Sequence[str], mounts: t.Sequence[Mount], managed: t.Sequence[managed_plugins.Plugin]
+) -> str:
+    """Return the next step if holdfast_plugins can serve one of these seals and mounts, which have failed, or ""."""
     plugins = PluginSetup.of(settings.items)
-    used = {(mount.kind, mount.name) for mount in mounts} | {("kms", seal) for seal in needed_seals(settings)}
+    used = {(mount.kind, mount.name) for mount in mounts} | {("kms", seal) for seal in seals}
     if line := managed_plugins.line_for([key for key in used if not plugins.find(*key)], managed):
         return f"Put {line} into the inventory, and run the playbook upgrade"
     versions = managed_plugins.versions_by_type(managed)
@@ -130,20 +135,23 @@ def _built_in_seals(program: str) -> set[str]:
         return {name.decode() for name in SEAL_PACKAGE.findall(content)}
 
 
-def _mount_errors(settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount], data_dir: str) -> list[str]:
+def _mount_errors(
+    settings: Settings, old_plugins: PluginSetup, mounts: t.Sequence[Mount], data_dir: str
+) -> dict[Mount, str]:
+    """Return an error for each type and version that the server could not serve. The keys have no path."""
     if not mounts:
-        return []
+        return {}
     paths_by_plugin: dict[Mount, list[str]] = {}
     for mount in mounts:
         paths_by_plugin.setdefault(mount._replace(path=""), []).append(mount.path)
     plugins = PluginSetup.of(settings.items)
     owner = os.stat(next(filter(os.path.exists, (data_dir, plugins.directory, settings.program))))
-    errors = []
+    errors = {}
     with empty_server.running(settings, owner) as api:
         for number, (mount, paths) in enumerate(paths_by_plugin.items()):
             if reason := plugin_error(api, mount._replace(path=f"trial-{number}"), plugins, old_plugins):
                 name = f"{mount.name} {mount.version}".strip()
-                errors.append(f"{shortened(paths, MAX_PATHS)}, because the {mount.kind} type {name} {reason}")
+                errors[mount] = f"{shortened(paths, MAX_PATHS)}, because the {mount.kind} type {name} {reason}"
     return errors
 
 

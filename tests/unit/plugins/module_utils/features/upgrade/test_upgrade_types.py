@@ -200,10 +200,18 @@ def test_a_migration_leaves_behind_what_the_new_cluster_lacks(source, auth_types
     assert check._staying == staying
 
 
-def test_the_refusal_has_the_line_with_the_missing_plugins(monkeypatch, tmp_path):
-    monkeypatch.setattr(types, "_mount_errors", lambda *_arguments: ["staff"])
+@pytest.mark.parametrize(
+    ("lacking", "remedy"),
+    [
+        (("ldap", "openldap"), r"holdfast_plugins: \[auth-aws 0.1.2, auth-ldap 0.2.0, secrets-ldap 0.1.1\]"),
+        (("openldap",), r"holdfast_plugins: \[auth-aws 0.1.2, secrets-ldap 0.1.1\]"),
+        (("own",), "Put each plugin into the plugin_directory"),
+    ],
+)
+def test_the_refusal_has_a_line_with_only_the_missing_plugins(monkeypatch, tmp_path, lacking, remedy):
+    monkeypatch.setattr(types.empty_server, "running", mock.MagicMock())
+    monkeypatch.setattr(types, "plugin_error", lambda _api, mount, *_setups: "fails" if mount.name in lacking else "")
     settings = Settings("bao", (), {}, (), ())
-    mounts = [LDAP, Mount("passwords", "secret", "openldap"), Mount("people", "auth", "userpass")]
-    line = r"holdfast_plugins: \[auth-aws 0.1.2, auth-ldap 0.2.0, secrets-ldap 0.1.1\]"
-    with pytest.raises(Refused, match=line):
+    mounts = [LDAP, Mount("passwords", "secret", "openldap"), Mount("people", "auth", "own")]
+    with pytest.raises(Refused, match=remedy):
         types.check(settings, PluginSetup(), mounts, str(tmp_path), "OpenBao", [Plugin("auth-aws", "v0.1.2")])
