@@ -30,7 +30,9 @@ def fetch(plugin: Plugin, source: download.Source, processor: str, cache: str) -
     """
     with download.refusing(f"{VARIABLE}: {plugin.name} {plugin.version}"):
         url = _url(plugin, source, processor)
-        own_key = None if plugin.checksum else download.own_key_of(source)
+        # The published list of checksums is not signed, so only a literal checksum replaces the signature.
+        needs_signature = not plugin.src and (not plugin.checksum or "://" in plugin.checksum)
+        own_key = download.own_key_of(source) if needs_signature else None
 
         def obtain(path: pathlib.Path) -> None:
             packed = path.parent / "partial" / download.name_in(url)
@@ -38,7 +40,7 @@ def fetch(plugin: Plugin, source: download.Source, processor: str, cache: str) -
                 download.save(url, packed, LARGEST_PLUGIN, "Check its src" if plugin.src else ADVICE)
                 if plugin.checksum:
                     checksum.compare(str(packed), plugin.checksum)
-                else:  # The list of checksums beside it is not signed.
+                if needs_signature:
                     download.verify_signature(url, packed.read_bytes(), f"{url}.sig", OPENBAO, source, own_key, cache)
                 member = "" if plugin.src else publishers.plugin_program(plugin.name, processor)
                 _extract(packed, member, processor, path)

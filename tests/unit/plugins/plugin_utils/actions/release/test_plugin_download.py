@@ -82,6 +82,19 @@ def test_an_archive_that_cannot_be_verified_is_not_kept(mirror, signer, tmp_path
     assert not list((tmp_path / "cache").rglob("*plugin*"))
 
 
+def test_only_a_literal_checksum_replaces_the_signature_of_a_published_plugin(mirror, signer, tmp_path):
+    archive = publish(tmp_path, signer)
+    pathlib.Path(f"{archive}.sig").unlink()
+    digest = hashlib.sha256(archive.read_bytes()).hexdigest()
+    (tmp_path / "checksums.txt").write_text(f"{digest}  {archive.name}\n")
+    listed = LDAP._replace(checksum=f"sha256:{mirror.url}/checksums.txt")
+    with pytest.raises(Refused, match=r"\.sig cannot be downloaded"):
+        fetch(tmp_path, listed)
+    assert fetch(tmp_path, LDAP._replace(checksum=f"sha256:{digest}")) == CONTENT
+    pathlib.Path(f"{archive}.sig").write_bytes(signer.gpg("--detach-sign", content=archive.read_bytes()))
+    assert fetch(tmp_path, listed) == CONTENT
+
+
 @pytest.mark.parametrize("name", ["own", "own.tar.gz", "own.zip"])
 def test_a_file_or_url_needs_only_its_checksum(mirror, tmp_path, name):
     path = tmp_path / name
