@@ -19,10 +19,8 @@ from . import plugin_catalog
 from .plugin_catalog import Json
 
 LATEST = "latest"
-HAS_LATEST = (
-    2,
-    7,
-)  # That version also reloads a plugin on the standbys, and can reload a mount that lacked its plugin.
+# That version also reloads a plugin on the standbys, and can reload a mount that lacked its plugin.
+HAS_LATEST = (2, 7)
 RELOAD = "sys/plugins/reload/backend"
 Versions = t.Mapping[tuple[str, str], str]  # by the kind and the type of a plugin
 

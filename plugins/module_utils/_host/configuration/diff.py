@@ -15,6 +15,7 @@ import re
 import typing as t
 
 from ..._base import hcl
+from ..._base.managed_plugins import VERSION
 from . import known_settings, rendering
 from .config_file import ConfigFile
 
@@ -120,6 +121,7 @@ def _lines(entries: list[Entry], wanted: list[Entry], path: tuple[str, ...], onl
         counterparts = [wanted_value for wanted_head, wanted_value in wanted if wanted_head == head]
         is_private = name in PRIVATE or name in ("hsm", "kms", "connection_url") or SECRET_NAME.search(name)
         is_unknown = only_known and not known_settings.is_known([*path, name], value)
+        is_public = counterparts and not is_private and not is_unknown and not has_secret(value)
         blocks = hcl.as_blocks(value)
         if blocks and (counterparts or labels):
             public_entries = [] if is_private else _nested(counterparts)
@@ -127,7 +129,7 @@ def _lines(entries: list[Entry], wanted: list[Entry], path: tuple[str, ...], onl
                 yield indent + " ".join([name, *map(json.dumps, labels), "{"])
                 yield from _lines(_nested([block]), public_entries, (*path, name), only_known)
                 yield indent + "}"
-        elif counterparts and not is_private and not is_unknown and not has_secret(value):
+        elif is_public or ((*path, name) == ("plugin", "version") and VERSION.fullmatch(str(value))):
             yield f"{indent}{name} = {json.dumps(value, ensure_ascii=False)}"
         else:
             yield f"{indent}{name} = {HIDDEN}"

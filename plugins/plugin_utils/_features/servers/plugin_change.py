@@ -171,15 +171,18 @@ def prepare_mounts(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) ->
 def move_mounts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
     """Let every mount run the version of holdfast_plugins. After a restore, it may ask for any earlier one."""
     versions = wanted_versions(inputs)
-    if not versions or inputs.check_mode:
+    is_changed = t.cast(BuildPlan, plan).get("reloads_mounts")
+    if not versions or (inputs.check_mode and not is_changed):
         return {"moved": []}
     nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
     uses_latest = plugin_mounts.has_latest(node.version for node in nodes.values() if node.version)
     # A standby that serves reads has loaded its plugins before the new leader registered them.
-    reloads_all = uses_latest and t.cast(BuildPlan, plan).get("reloads_mounts")
+    reloads_all = uses_latest and is_changed
 
     def move(caller: module_base.Caller) -> list[str]:
         survey = _survey(caller, versions)
+        if inputs.check_mode:  # The leader has not registered the new versions.
+            return [mount.label for mount in survey.mounts if reloads_all or not mount.is_current]
         mounts = survey.mounts if reloads_all else survey.outdated()
         for mount in mounts:
             survey.move(mount, uses_latest)

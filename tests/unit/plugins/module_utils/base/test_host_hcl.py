@@ -73,6 +73,16 @@ def test_values_stay_out_of_diffs_and_messages() -> None:
     assert hcl.redact(message, TEXT) == 'invalid duration "…", … in token: …'
 
 
+def test_a_diff_shows_only_the_version_of_a_plugin() -> None:
+    old, new = (
+        ConfigFile(rendered(settings={"plugin": {"auth": {"ldap": {"version": version, "args": ["s3cr3t"]}}}}))
+        for version in ("v0.2.0", "v0.1.0")
+    )
+    before, after = (set(masked_configuration(file.text, new).splitlines()) for file in (old, new))
+    assert (before - after, after - before) == ({'  version = "v0.2.0"'}, {'  version = "v0.1.0"'})
+    assert "s3cr3t" not in "".join(before | after)
+
+
 @pytest.mark.parametrize(
     ("settings", "heads"),
     [

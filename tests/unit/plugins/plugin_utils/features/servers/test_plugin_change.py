@@ -120,6 +120,16 @@ def test_a_mount_works_under_every_leader(monkeypatch, version, pinned, new_vers
     assert not plugin_change.move_mounts(cluster.inputs, _call, {})["changed"]
 
 
+@pytest.mark.parametrize(("version", "pinned"), [("2.6.6", ""), ("2.7.4", OLD), ("2.7.4", "latest")])
+def test_a_dry_run_names_the_mounts_that_would_move(monkeypatch, version, pinned):
+    cluster = Cluster(monkeypatch, version, pinned and OLD, "2.7.4")
+    cluster.mount["plugin_version"] = pinned
+    cluster.inputs.check_mode = True
+    before = dict(cluster.mount)
+    result = plugin_change.move_mounts(cluster.inputs, _call, cluster.plan())
+    assert (result["changed"], result["moved"], cluster.mount) == (True, ["team/auth/staff/"], before)
+
+
 def test_a_restored_mount_gets_the_installed_version(monkeypatch):
     cluster = Cluster(monkeypatch, "2.7.4", OLD)
     cluster.registered = [NEW]
