@@ -6,6 +6,7 @@ from __future__ import annotations
 import base64
 import json
 import re
+from unittest import mock
 
 import pytest
 import yaml
@@ -18,6 +19,8 @@ from framework.products import IS_OPENBAO, LIVE, PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.source import Source
+from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry
+from ansible_collections.holdfast.raft.plugins.module_utils._features.drift import fields as drift_fields
 from ansible_collections.holdfast.raft.plugins.modules import config_export, snapshot_token, upgrade_rules
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
@@ -272,3 +275,11 @@ if IS_OPENBAO:
             assert set(drift(server, entries, token=reader)) == {f"team/{path}" for path in paths}
             ignored = ["team/auth", "team/identity", ACL]
             assert set(drift(server, entries, token=reader, drift_ignore=ignored)) == {f"team/{paths[-1]}"}
+
+
+@pytest.mark.parametrize("version", ["v0.1.0", "latest"])
+def test_the_version_of_a_plugin_is_no_undeclared_field(version):
+    entries = [Entry("sys/auth/ldap", {"type": "ldap"})]
+    mount = {"type": "ldap", "plugin_version": version}
+    assert not drift_fields.of_mounts(mock.Mock(), entries, {"auth/ldap/": mount})
+    assert drift_fields.of_mounts(mock.Mock(), entries, {"auth/ldap/": {**mount, "description": "staff"}})

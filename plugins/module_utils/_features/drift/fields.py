@@ -62,7 +62,8 @@ def of_mounts(client: Client, entries: t.Sequence[Entry], table: mounts.Table) -
             continue
         fields = mounts.flat(defaults.of_mount(mount, mounts.is_case_sensitive_by_default(client, mount)))
         if entry:
-            known = {"type", "options.version", *mounts.flat(mounts.declared(entry))}
+            # The server gives a plugin's mount a version, and the playbooks move it to another.
+            known = {"type", "options.version", "plugin_version", *mounts.flat(mounts.declared(entry))}
             fields = {name: value for name, value in fields.items() if name not in known}
         if fields:
             items.append(Drift(mounts.path_of(prefix), UNDECLARED_FIELDS if entry else NO_ENTRY, shown(fields)))
