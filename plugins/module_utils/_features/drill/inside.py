@@ -42,13 +42,14 @@ GRACE_S = 10  # The program outside normally enforces the time limit, and report
 
 
 @contextlib.contextmanager
-def restored(order: Order, findings: dict[str, t.Any]) -> t.Iterator[Server]:
+def restored(order: Order, findings: dict[str, t.Any], moves_mounts: bool = True) -> t.Iterator[Server]:
     """Provide a server that has the snapshot's data, and add its version and the time of the restore to `findings`."""
     began = time.monotonic()
     server = Server(order, SNAPSHOT)
     try:
         server.restore()
-        _move_mounts(server, order.plugins)
+        if moves_mounts:
+            _move_mounts(server, order.plugins)
         findings.update(restore_seconds=time.monotonic() - began, version=server.version)
         yield server
     except RaftError:

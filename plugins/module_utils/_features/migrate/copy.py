@@ -23,7 +23,8 @@ def survey(order: Order, report: dict[str, t.Any]) -> None:
 
     `order.task` has the arguments of the Survey.
     """
-    with inside.restored(order, report) as server:
+    # The migration moves no mount to another version of its plugin, so the copy must not either.
+    with inside.restored(order, report, moves_mounts=False) as server:
         copy = Copy(server.api, order.product, report["version"])
         Browser(server.api).disable_audit()
         task = order.task

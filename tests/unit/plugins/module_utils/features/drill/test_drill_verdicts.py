@@ -11,6 +11,7 @@ import os
 import sys
 import time
 import types
+from unittest import mock
 
 import pytest
 from framework.fake_api import FakeApi
@@ -29,6 +30,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.ve
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill import host, inside
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.contents import Reader
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.report import Report
+from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate import copy
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import isolation as sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import memory, program
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
@@ -293,6 +295,18 @@ def restored(tmp_path, monkeypatch):
     monkeypatch.setattr(inside, "Server", lambda *_order: server)
     monkeypatch.setattr(inside, "_install", lambda _order: ("new", ""))
     return server
+
+
+def test_only_the_copy_of_a_migration_keeps_the_plugin_versions_of_its_mounts(restored, monkeypatch):
+    move_mounts = mock.Mock()
+    monkeypatch.setattr(inside, "_move_mounts", move_mounts)
+    for name in ("Copy", "Browser", "Survey", "Hasher", "pack"):
+        monkeypatch.setattr(copy, name, mock.MagicMock())
+    task = dict.fromkeys(("key", "products", "left_behind", "samples"))
+    copy.survey(dataclasses.replace(ORDER, task=task), {})
+    assert not move_mounts.called
+    inside.drill(ORDER, {})
+    assert move_mounts.called
 
 
 @pytest.mark.parametrize(
