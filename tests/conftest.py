@@ -65,6 +65,13 @@ def _close_unused_connections() -> t.Iterator[None]:
     gc.freeze()  # Otherwise each collection would walk through the reports and caches of all earlier files.
 
 
+@pytest.fixture(scope="module", autouse=True)
+def _forget_secrets() -> None:
+    """Forget the secrets of earlier files. ansible-core 2.22 masks them in the whole process, even a single letter."""
+    if secrets := sys.modules.get("ansible.module_utils._internal._secrets"):
+        secrets._secret_masker.__init__()
+
+
 def pytest_runtest_setup() -> None:
     """Close unused connections earlier if the tests of one file have left many."""
     if len(os.listdir("/dev/fd")) > OPEN_FILES_BEFORE_COLLECTION:
