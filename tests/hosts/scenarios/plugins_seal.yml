@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-about: OpenBao 2.7 with the plugin of the seal awskms is built, grown, rebooted, drilled and rebuilt on empty hosts
+about: OpenBao 2.7 with the plugin of the seal awskms is built, grown, rebooted, drilled and rebuilt on empty hosts;
+  it recovers a secret and its quorum
 outage: .inf
 steps:
   - release: openbao
@@ -21,8 +22,13 @@ steps:
   - play: status
     fails: kms-aws-v0.1.1 is missing
   - play: build
+  - store: team/database
   - play: snapshot
     variables: {holdfast_snapshot_file: kept.snap}
+  - delete: team/database
+  - play: recover_secrets
+    variables: {holdfast_snapshot_file: kept.snap, holdfast_items: team/database}
+    prints: 1 missing, 1 recovered
   - play: drill
     variables: {holdfast_snapshot_file: kept.snap}
     prints: passed
@@ -32,3 +38,10 @@ steps:
   - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm}
   - play: rebuild
     variables: {holdfast_confirm: production, holdfast_take_over: true, holdfast_snapshot_file: kept.snap}
+
+  - lose: vault3
+  - shell: sleep 2  # From now on, a write is acknowledged only when vault2 has it.
+  - lose: vault1
+  - hosts: {vault3: bookworm}
+  - play: recover_quorum
+    variables: {holdfast_confirm: production, holdfast_remove: vault1, holdfast_override: fencing}
