@@ -6,7 +6,11 @@
 
 from __future__ import annotations
 
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.bytecode import use_cache
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.preloader import Preloader
+
+# Ansible imports the callbacks in the order of their names, and before any other plugin.
+use_cache()
 
 
 class CallbackModule(Preloader):

@@ -22,12 +22,6 @@ import typing as t
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action.normal import ActionModule as NormalAction
 
-from ..plugin_utils._ansible.bytecode import use_cache
-
-# In a user's play, no other plugin of ours does this before the imports below.
-use_cache()
-
-# pylint: disable=wrong-import-position
 from ..module_utils._base.errors import RaftError
 from ..module_utils._base.masking import ON_CONTROLLER
 from ..plugin_utils._actions import converter, forecast, task_lock

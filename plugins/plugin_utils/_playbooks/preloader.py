@@ -11,12 +11,7 @@ import typing as t
 
 from ansible.plugins.callback import CallbackBase
 
-from .._ansible.bytecode import use_cache
-
 PLAN_ACTION = "holdfast.raft.cluster_plan"
-
-# Ansible imports the callbacks in the order of their names, and before any other plugin.
-use_cache()
 
 
 class Preloader(CallbackBase):  # type: ignore[misc]
