@@ -57,7 +57,7 @@
   when: holdfast_service | default('', true) | length == 0
 
 - name: Remove our files from the hosts that have their old unit again
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='returned') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restoring_units') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true

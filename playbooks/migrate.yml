@@ -87,7 +87,7 @@
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Save the old cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moving') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='migrating_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -105,7 +105,7 @@
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Fill the new cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moving') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='migrating_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -121,7 +121,7 @@
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Prove the move
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moving') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='migrating_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -177,7 +177,7 @@
   ansible.builtin.import_playbook: steps/stop_and_start.yml
 
 - name: Release the old cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='returning') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='rolling_back') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -214,12 +214,12 @@
       ansible.builtin.include_tasks: tasks/fail.yml
       run_once: false
       vars:
-        _hf_error: "{{ holdfast_plan.fault }}"
-        _hf_move_failed: "{{ holdfast_plan.fault is defined }}"
+        _hf_error: "{{ holdfast_plan.rollback_reason }}"
+        _hf_move_failed: "{{ holdfast_plan.rollback_reason is defined }}"
       when: _hf_move_failed
 
 - name: Check the new cluster
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='moved') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='migrated_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true

@@ -191,7 +191,7 @@
       block:
         - name: Unseal the servers that have data
           holdfast.raft.raft_unseal:
-            url: "{{ holdfast_plan.asked }}"
+            url: "{{ holdfast_plan.urls_to_call }}"
             recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
             ignore: [uninitialized]
             wait_timeout: "{{ _hf_wait_timeout }}"
@@ -216,7 +216,7 @@
         - name: Join the other servers
           ansible.builtin.import_tasks: tasks/join.yml
           vars:
-            _hf_leader_url: "{{ holdfast_plan.first }}"
+            _hf_leader_url: "{{ holdfast_plan.first_url }}"
 
         - name: Connect to the members' addresses
           holdfast.raft.raft_data: *read

@@ -4,7 +4,7 @@
 # last, so that its failure skips no work, and it prints what the run has changed and the cluster's state.
 # A playbook that imports another one and then goes on sets _hf_nested. _hf_closing_warnings join the report.
 - name: Check the result
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='closing') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='run_hosts') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -25,7 +25,7 @@
           ansible.builtin.debug:
             msg: "{{ _hf_summary.summary }}"
           run_once: true
-          when: _hf_summary.made | default(0) >= holdfast_plan.made
+          when: _hf_summary.made_at | default(0) >= holdfast_plan.made_at
 
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: ../tasks/fail.yml

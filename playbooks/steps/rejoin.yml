@@ -16,7 +16,7 @@
             location: "{{ _hf_location }}"
             state: stopped
           become: "{{ _hf_become }}"
-          when: inventory_hostname in holdfast_plan.emptied + holdfast_plan.reopened
+          when: inventory_hostname in holdfast_plan.emptied + holdfast_plan.restarting_with_data
 
         - name: Move its data aside
           holdfast.raft.raft_data:
@@ -35,7 +35,7 @@
           holdfast.raft.raft_unseal:
             url: "{{ _hf_member.url }}"
             wait_timeout: "{{ _hf_wait_timeout }}"
-          when: inventory_hostname in holdfast_plan.reopened
+          when: inventory_hostname in holdfast_plan.restarting_with_data
 
         - name: Remove the members that have lost their data
           holdfast.raft.raft_peer:
@@ -48,7 +48,7 @@
         - name: Join the servers
           ansible.builtin.import_tasks: ../tasks/join.yml
           vars:
-            _hf_leader_url: "{{ holdfast_plan.first }}"
+            _hf_leader_url: "{{ holdfast_plan.first_url }}"
       rescue:
         - name: Fail with the errors in the logs
           ansible.builtin.import_tasks: ../tasks/fail.yml

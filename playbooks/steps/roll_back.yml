@@ -3,7 +3,7 @@
 # Gives the previous configuration back to all servers that got a new one, with which none of them could lead. The run
 # then fails. There is no restart check, because it needs a leader.
 - name: Roll back the configuration
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='undoing') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='rolling_back') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -42,7 +42,7 @@
       when: _hf_leave_sealed
 
 - name: End the rollback
-  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='undoing') }}"
+  hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='rolling_back') }}"
   strategy: linear
   gather_facts: false
   any_errors_fatal: true
@@ -57,5 +57,5 @@
       ansible.builtin.import_tasks: ../tasks/fail.yml
       vars:
         _hf_error: >-
-          {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.fault }}. {{ _hf_rolled_back.msg
+          {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.rollback_reason }}. {{ _hf_rolled_back.msg
           | default('The cluster serves requests again') }}

@@ -28,5 +28,5 @@
     node_id: "{{ _hf_member.node_id }}"
     state: dispensable
     verify_files: false  # The lock could expire meanwhile.
-    wait_timeout: "{{ holdfast_plan.turn.seconds | int // 2 }}"
+    wait_timeout: "{{ holdfast_plan.restart_lock.seconds | int // 2 }}"
   when: _hf_restart_lock is unreachable or 'waited' in _hf_restart_lock.stdout | default('')

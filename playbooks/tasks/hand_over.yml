@@ -26,4 +26,4 @@
 
     - name: Leave this server as it is
       ansible.builtin.meta: end_play
-      when: holdfast_plan.undoing | length > 0
+      when: holdfast_plan.rolling_back | length > 0

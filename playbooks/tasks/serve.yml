@@ -18,7 +18,7 @@
     - name: Let a server that was sealed or stopped load the current data key
       ansible.builtin.include_tasks: load_data_key.yml
       when:
-        - inventory_hostname in holdfast_plan.returning | default([])
+        - inventory_hostname in holdfast_plan.may_lack_data_key | default([])
         - not _hf_data_key_was_checked
         - not _hf_was_rolled_back
       vars:

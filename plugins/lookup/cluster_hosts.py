@@ -119,7 +119,7 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str) 
             f"the task {start_task} needs the plan that is made at the start of the playbook, so nothing was changed: "
             "run the playbook without --start-at-task. Completed steps are not repeated"
         )
-    plan = max(plans, key=lambda candidate: candidate.get("made", 0), default={})
+    plan = max(plans, key=lambda candidate: candidate.get("made_at", 0), default={})
     return ",".join(plan.get(key) or [NO_HOSTS])
 
 

@@ -25,5 +25,5 @@
       the cluster does not know the token that was given (holdfast_token and the like, BAO_TOKEN or VAULT_TOKEN), so the
       root token that is stored with the unseal keys is used
   when:
-    - holdfast_plan.kept_token
+    - holdfast_plan.uses_root_token
     - not _hf_has_temporary_keys  # The empty cluster of a rebuild cannot know the token.

@@ -50,7 +50,7 @@ def descriptions(changes: t.Iterable[Change]) -> list[str]:
 def summary_of(inputs: RunInputs, plan: Plan) -> Variables:
     """Return the result of the step show, unless it is from a playbook that was imported earlier."""
     summary = inputs.registered(inputs.play_hosts[0]).summary
-    return summary if summary.get("made", 0) >= plan["made"] else {}
+    return summary if summary.get("made_at", 0) >= plan["made_at"] else {}
 
 
 def timeout_error(cluster: str, causes: t.Sequence[str], changes: t.Sequence[Change]) -> RaftError:
@@ -71,7 +71,7 @@ def unsealed_hosts(inputs: RunInputs, plan: Plan) -> list[str]:
 
 def in_run(plan: Plan, hosts: t.Collection[str]) -> list[str]:
     """Return those of the hosts that --limit has left in."""
-    return [host for host in plan["closing"] if host in hosts]
+    return [host for host in plan["run_hosts"] if host in hosts]
 
 
 def result_of(inputs: RunInputs, name: str) -> Variables:

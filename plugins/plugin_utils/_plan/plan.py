@@ -24,7 +24,7 @@ class MemberEntry(t.TypedDict):
     cluster_addr: str  # the address of its cluster port
     non_voter: bool  # The inventory gives it no vote.
     names: list[str]  # the names for its certificate, as `DNS:` and `IP:` entries
-    turn_file: str  # the file of the restart lock on its host
+    restart_lock_file: str  # the file of the restart lock on its host
     become: bool  # Tasks on its host use `become`.
 
 
@@ -45,7 +45,7 @@ class Plan(t.TypedDict, total=False):
     In all these types, lists of strings name inventory hosts, unless a comment differs.
     """
 
-    made: float  # the Unix time of the plan; if hosts have different plans, the newest counts
+    made_at: float  # the Unix time of the plan; if hosts have different plans, the newest counts
     playbook: str  # the name of the playbook that has made it
     builds: bool  # The playbook runs the plays of build.yml.
     policies: list[str]  # those that the playbook's token needs
@@ -94,18 +94,18 @@ class Plan(t.TypedDict, total=False):
     sealing_namespaces: list[str]  # the paths of the namespaces that the change of leader seals
     leader_plugins: dict[str, str]  # the checksum of each external plugin that the leader runs, by mount path
     # The summary and the closing check read these from any playbook that sets them.
-    closing: list[str]  # the hosts of the run
+    run_hosts: list[str]  # the hosts of the run
     before: StateBefore  # the servers' status before the first change
     initialized: bool  # The cluster existed before the run.
-    settled: bool  # No API work is due, and no host changes.
-    info: ClusterInfo  # the result of raft_info, which the summary reuses if the run is `settled`
+    nothing_due: bool  # No API work is due, and no host changes.
+    info: ClusterInfo  # the result of raft_info, which the summary reuses if `nothing_due` is true
     versions: list[str]  # the servers' versions before the run
     new_versions: list[str]  # the versions that the run installs
     checks_policies: bool  # The run names the policies that gain permissions with holdfast's new version.
     installing: list[str]  # the wanted hosts on which something may have to change
     restarting: list[str]  # the servers to restart, in order, with the leader last
-    waiting: list[str]  # the outdated servers whose restart is postponed
-    returning: list[str]  # the sealed or stopped servers that may have missed a new data key
+    postponed_restarts: list[str]  # the outdated servers whose restart is postponed
+    may_lack_data_key: list[str]  # the sealed or stopped servers that may have missed a new data key
     new_members: list[str]  # the hosts that are no members yet, and that the run joins
     predicted_members: list[str]  # In check mode, those that an earlier playbook of the run would have joined.
     rotating: list[str]  # the hosts that get a new static seal key
@@ -122,5 +122,5 @@ class Plan(t.TypedDict, total=False):
 def kept(plan: PlanT) -> PlanT:
     """Return an earlier plan without its time and without the keys that Ansible adds to a task's result."""
     of_ansible = ("warnings", "changed", "failed", "deprecations", "exception", "ansible_facts")
-    dropped = ("made", *of_ansible)
+    dropped = ("made_at", *of_ansible)
     return t.cast(PlanT, {name: value for name, value in plan.items() if name not in dropped})

@@ -360,7 +360,7 @@ class RunInputs:
         play_servers = self.servers(host for host in self.play_hosts if host in self.groups[self.group])
         schedule_state = self.schedule_state if self.has_systemd else ""
         return {
-            "made": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
+            "made_at": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
             "playbook": self.playbook.name,
             "builds": self.playbook.builds,
             "policies": list(self.playbook.policies),
@@ -422,7 +422,7 @@ class RunInputs:
             "cluster_addr": member.cluster_addr,
             "non_voter": member.non_voter,
             "names": list(member.names),
-            "turn_file": f"{directory}/turn",
+            "restart_lock_file": f"{directory}/turn",
             "become": flag(values.get("holdfast_node_become"), True),
         }
 

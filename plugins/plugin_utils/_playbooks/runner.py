@@ -146,7 +146,7 @@ def _plan_closing_check(inputs: RunInputs, run_module: RunModule, stage: Stage |
     Raise RaftError if two servers lead, and the playbook does not allow that.
     """
     if "before" in plan:
-        return {"before": plan["before"], "closing": plan["closing"]}
+        return {"before": plan["before"], "run_hosts": plan["run_hosts"]}
     playbook = inputs.playbook
     has_plan_stage = any(step.stage is Stage.PLAN for step in playbook.steps.values())
     if stage is not (Stage.PLAN if has_plan_stage else Stage.READ):

@@ -83,7 +83,7 @@ LEAVING = {**planned(service="", removed=["n1"]), "_hf_reached": {}}
     ("playbook", "work", "good", "bad"),
     [
         ("migrate", "fail", {"_hf_reasons": []}, {"_hf_reasons": ["it differs"]}),
-        ("migrate", "fail.yml", planned(), planned(fault="it differs")),
+        ("migrate", "fail.yml", planned(), planned(rollback_reason="it differs")),
         ("restore", "fail.yml", {"_hf_restored": {}}, {"_hf_restored": {"msg": "timed out"}}),
         (
             "restore",
@@ -133,14 +133,14 @@ def test_a_fault_fails_the_run(playbook, work, good, bad):
 @pytest.mark.parametrize(
     ("playbook", "work", "key"),
     [
-        ("adopt", "holdfast_node", "returned"),
+        ("adopt", "holdfast_node", "restoring_units"),
         ("recover_quorum", "raft_data stopped _hf_stopped", "stopping"),
         ("recover_quorum", "raft_data copied", "recovering"),
         ("recover_quorum", "raft_data moved", "emptied"),
         ("recover_quorum", "raft_data recovered", "recovering"),
         ("shrink", "holdfast_node absent", "wiped"),
         ("steps/rejoin", "raft_data moved", "emptied"),
-        ("steps/roll_back", "holdfast_node previous", "undoing"),
+        ("steps/roll_back", "holdfast_node previous", "rolling_back"),
         ("steps/stop_and_start", "raft_data stopped", "stopping"),
     ],
 )

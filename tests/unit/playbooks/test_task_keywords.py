@@ -338,8 +338,8 @@ def test_a_new_seal_key_is_protected_like_the_key_file():
 @pytest.mark.parametrize(
     ("file", "work", "variable", "plan", "value"),
     [
-        ("build", "holdfast_node", "holdfast_node_restart", {"fresh": ["n1"]}, True),
-        ("build", "holdfast_node", "holdfast_node_restart", {"fresh": ["n2"]}, False),
+        ("build", "holdfast_node", "holdfast_node_restart", {"restarting_at_once": ["n1"]}, True),
+        ("build", "holdfast_node", "holdfast_node_restart", {"restarting_at_once": ["n2"]}, False),
         ("recover_quorum", "holdfast_node starting", "holdfast_node_restart", {}, False),
         ("recover_quorum", "prune_rules.yml _hf_must_prune", "_hf_must_prune", {"overrides": []}, True),
         ("clean", "holdfast_node", "holdfast_node_remove_only", {}, "cluster"),

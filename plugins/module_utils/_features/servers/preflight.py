@@ -276,14 +276,14 @@ class PlannedRun:
 
         result: Preflight = {
             "initialized": work.initialized,
-            "settled": members.is_settled(work, self.hosts, self.observed),
+            "nothing_due": members.is_settled(work, self.hosts, self.observed),
             "has_leader": self.observed.view is not None or any(node.is_leader for node in nodes),
             "leader": self.observed.leader_id,
             "roles": self.observed.view.summary() if self.observed.view else {},
             "versions": sorted(versions),
             "certificates_due": self.certificates_due,
             "restarting": _names(members.leader_last(work.restarting, self.observed)),
-            "waiting": _names(members.leader_last(self.postponed, self.observed)),
+            "postponed_restarts": _names(members.leader_last(self.postponed, self.observed)),
             "stuck": [host.host for host in work.restarting if host.url in stuck_urls],
             "seal_errors": failing_seals,
             "product": next((node.product for node in nodes if node.product), ""),
@@ -294,12 +294,12 @@ class PlannedRun:
             "automatic": work.initialized and seal_type != SHAMIR,
             "seal_type": seal_type,
             "token": bool(self.settings.token and not self.token_problem),
-            "fresh": _names(work.fresh),
-            "asked": self._usable_urls(),
+            "without_data": _names(work.fresh),
+            "urls_to_call": self._usable_urls(),
         }
         if self.has_old_format:
             result["old_format"] = True
-        if result["settled"]:
+        if result["nothing_due"]:
             result["info"] = info.read(list(self.nodes), self.settings)
         return result
 

@@ -11,4 +11,4 @@ from ..servers.plan import BuildPlan
 
 class AdoptionPlan(BuildPlan, total=False):
     adoption: str  # `adopt` or `undo`, or empty while it writes the inventory
-    returned: list[str]  # the hosts that get their old unit back
+    restoring_units: list[str]  # the hosts that get their old unit back

@@ -89,7 +89,7 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         raise RaftError("\n".join(["Nothing was changed, because of:", *reasons, *problems]), *symptoms)
 
     build_plan = build.grow(inputs, run_module, plan)
-    if build_plan["waiting"]:
+    if build_plan["postponed_restarts"]:
         raise RaftError("An adoption restarts the servers, and holdfast_restart is false. Nothing was changed")
     build_plan["dead_mounts"] = restarts.dead_mounts(info)
     warnings = [*build_plan["warnings"], *_lines_by_message(notes)]
@@ -101,9 +101,9 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         return {
             **build_plan,
             **entries,
-            "returned": returned,
+            "restoring_units": returned,
             "enables_audit": False,
-            "serves": False,
+            "ends_unsealed": False,
             "warnings": warnings,
         }
     if switching and any(member.url.startswith("http:") for member in inputs.members.values()):
@@ -243,7 +243,7 @@ def check_result(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -
 
 def _notes_of_undo(inputs: RunInputs, plan: AdoptionPlan) -> list[str]:
     notes = []
-    if managed := [host for host in inputs.wanted if host not in plan["returned"]]:
+    if managed := [host for host in inputs.wanted if host not in plan["restoring_units"]]:
         notes.append(f"added after the adoption, and still managed: {', '.join(managed)}")
     if not inputs.check_mode:
         notes.append("use the old inventory again, with holdfast_service")

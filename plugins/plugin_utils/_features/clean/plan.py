@@ -12,5 +12,5 @@ from ..servers.plan import NetworkPlan
 class CleanPlan(NetworkPlan, total=False):
     key_user_urls: list[str]  # the API addresses of the servers that may need the stored keys
     shares_file: str  # the controller's key file, or empty if there is none
-    keeps: bool  # The stored keys may belong to another cluster.
-    owners: list[str]  # the API addresses that are recorded beside the key file
+    keeps_keys: bool  # The stored keys may belong to another cluster.
+    key_owner_urls: list[str]  # the API addresses that are recorded beside the key file

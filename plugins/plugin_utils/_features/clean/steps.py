@@ -53,8 +53,8 @@ def clean(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> CleanPla
         "firewall": firewall.removal(inputs, plan["all_hosts"]),
         "key_user_urls": list(dict.fromkeys(key_user_urls)),
         "shares_file": path if has_key_file else "",
-        "keeps": has_key_file and not owns_keys,
-        "owners": owners,
+        "keeps_keys": has_key_file and not owns_keys,
+        "key_owner_urls": owners,
     }
 
 
@@ -89,11 +89,11 @@ def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: CleanP
             "(holdfast_node_instance, directories, the group), and run it again"
         )
     paths = inputs.paths
-    if plan["keeps"]:
+    if plan["keeps_keys"]:
         return {
             "kept": (
                 f"{paths.keys.shares_file} holds the unseal keys of "
-                f"{', '.join(plan['owners']) or 'a cluster that is not known'}, not known to be those of the "
+                f"{', '.join(plan['key_owner_urls']) or 'a cluster that is not known'}, not known to be those of the "
                 f"cluster {inputs.name}. They were left there, and so were the certificates in "
                 f"{paths.certificates.directory}. If their cluster is gone, remove them by hand"
             )

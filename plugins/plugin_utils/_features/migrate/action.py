@@ -35,7 +35,7 @@ def in_check_mode(inputs: RunInputs, module: Target) -> bool:
 def run_step(inputs: RunInputs, name: str, plan: MigrationPlan, run: RunModule, opener: OpenCopy) -> Values:
     """Run a step, and return the plan for the tasks that follow it, without the orders of the previous step."""
     lists: Values = {key: [] for key in ("stopping", "starting", "rejoining", "summary")}
-    cleared: Values = {**plan, **lists, "keys_due": False, "changed": False, "made": time.time()}
+    cleared: Values = {**plan, **lists, "keys_due": False, "changed": False, "made_at": time.time()}
     if inputs.check_mode and name != "plan":
         return cleared
 

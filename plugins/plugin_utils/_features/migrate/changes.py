@@ -22,5 +22,5 @@ def of_migration(inputs: RunInputs, plan: MigrationPlan) -> t.Iterator[Change]:
         description = f"stopped the servers of the group {inputs.old_group}, and moved their data"
         change = Change(description, updated=inputs.wanted)
     yield change._replace(description="") if plan.get("was_finished") else change
-    if plan.get("moved"):
+    if plan.get("migrated_hosts"):
         yield from of_schedule(inputs, plan)

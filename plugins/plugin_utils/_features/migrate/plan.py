@@ -20,8 +20,8 @@ class MigrationPlan(RestorePlan, total=False):
     keys_due: bool  # The restore has finished, and the stored keys must be replaced.
     stopping: list[str]  # the hosts whose server steps/stop_and_start.yml stops next
     starting: list[str]  # the hosts whose server it then starts
-    moving: list[str]  # the new cluster's hosts, unless the move is done or the run goes back
-    returning: list[str]  # the same hosts, if the run goes back
-    moved: list[str]  # the new cluster's hosts, once it is in service
+    migrating_hosts: list[str]  # the new cluster's hosts, unless the move is done or the run goes back
+    rolling_back: list[str]  # the same hosts, if the run goes back
+    migrated_hosts: list[str]  # the new cluster's hosts, once it is in service
     empty_cluster_id: str  # the new cluster's ID before the move
-    fault: str  # the reason why the run went back
+    rollback_reason: str  # the reason why the run went back

@@ -358,7 +358,7 @@ class Migration:
         _remove(self._snapshot, self._converted, self._inventory)
         if progress.stage == "done":
             return {
-                "moved": new.wanted,
+                "migrated_hosts": new.wanted,
                 "summary": self._next_steps(),
                 "empty_cluster_id": progress.report.get("empty_cluster_id", ""),
             }
@@ -377,8 +377,8 @@ class Migration:
         failed_with = symptoms.of_result({"symptoms": progress.symptoms})
         advised = advice.with_advice(cause, failed_with, new.described(), new.variables)
         if advised != cause:  # The advice may end with a command.
-            return {"fault": f"The migration failed, so {'. '.join(lines)}. The cause: {advised}"}
-        return {"fault": f"The migration failed: {cause}. So {'. '.join(lines)}"}
+            return {"rollback_reason": f"The migration failed, so {'. '.join(lines)}. The cause: {advised}"}
+        return {"rollback_reason": f"The migration failed: {cause}. So {'. '.join(lines)}"}
 
     def _rotated_passwords(self) -> list[str]:
         """Return a warning about the static roles whose password the old cluster no longer knows, or nothing."""
@@ -418,8 +418,8 @@ class Migration:
         stage = self._record.stage
         hosts = [] if self._new.check_mode else self._new.wanted
         return {
-            "moving": hosts if stage in record.MOVING else [],
-            "returning": hosts if stage in record.GOING_BACK else [],
+            "migrating_hosts": hosts if stage in record.MOVING else [],
+            "rolling_back": hosts if stage in record.GOING_BACK else [],
         }
 
     @property

@@ -39,7 +39,7 @@ def plan_token(inputs: RunInputs, run_module: RunModule, plan: MigrationPlan) ->
         )
     entries: MigrationPlan = {
         "empty_cluster_id": plan.get("empty_cluster_id", ""),
-        "moved": plan.get("moved", []),
+        "migrated_hosts": plan.get("migrated_hosts", []),
         "was_finished": plan.get("was_finished", False),
     }
     return {**restore_plan, **entries}

@@ -79,7 +79,7 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
     Raise RaftError if they differ or the key holders are needed.
     """
     members = {host: plan["members"][host] for host in plan["starting"]}
-    urls = plan["asked"]
+    urls = plan["urls_to_call"]
     survivor = plan["survivor"]
     statuses = raft_info(run_module, url=urls, probe=False, **NO_TOKEN)["nodes"]
     nodes = dict(zip(members, statuses))
@@ -117,7 +117,7 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
     return {
         **kept(plan),
         **inputs.named(ids),
-        "first": info["leader"],
+        "first_url": info["leader"],
         "voters": [ids[host] for host in voting],
         "non_voters": [ids[host] for host in ready if host not in voting],
     }
@@ -146,7 +146,7 @@ def check_result(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -
 def check_members(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:
     """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
     verified = plan_joins(inputs, run_module, plan)
-    info = raft_info(run_module, url=plan["asked"], probe=False)
+    info = raft_info(run_module, url=plan["urls_to_call"], probe=False)
     address_of = {member["node_id"]: member["address"] for member in info["members"]}
     if outside := [verified["host_of"][node_id] for node_id in verified["voters"] if node_id not in address_of]:
         raise RaftError(
@@ -466,7 +466,7 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
         "emptied": emptied,
         "starting": starting,
         "joining": [host for host in starting if host != survivor.name],
-        "asked": [inputs.members[host].url for host in starting],
+        "urls_to_call": [inputs.members[host].url for host in starting],
         "recovery_warnings": warnings,
     }
     return {**inputs.named({host.name: host.node_id for host in hosts}), **entries}

@@ -45,14 +45,14 @@ class RestorePlan(JoinPlan, total=False):
     backup: bool  # The current state is saved first.
     dump_backup_dir: str  # empty if the current state cannot be saved
     has_token: bool  # A token on this controller can read the membership.
-    own_token: bool  # The cluster accepts the token that the operator gave.
-    kept_token: bool  # The stored root token is used instead.
+    uses_given_token: bool  # The cluster accepts the token that the operator gave.
+    uses_root_token: bool  # The stored root token is used instead.
     lost_token: bool  # A token worked before the restore, and the leader accepts none of this controller's now.
     replaced_token: bool  # The operator's token worked before the restore, and only the root token does now.
     # steps/rejoin.yml
     rejoining: list[str]  # the followers that the restore has left behind
     emptied: list[str]  # those of them whose data is moved aside, so that they can join again
-    reopened: list[str]  # These keep their data, and are restarted and unsealed.
+    restarting_with_data: list[str]  # These keep their data, and are restarted and unsealed.
     # steps/reload_standbys.yml
     reloading: list[str]  # the wanted hosts, if standbys may have the state from before a restore
     has_stale_standbys: bool  # A standby may still have the state from before the restore.

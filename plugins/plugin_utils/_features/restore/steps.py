@@ -42,7 +42,7 @@ from .standbys import keeps_cluster_keys, without_lost_servers
 def plan_start(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
     """Plan the restore, and notice an interrupted one that has changed the keys but not the token."""
     restore_plan = restore(inputs, run_module, plan)
-    restore_plan["new_login"] = _who_logs_in(inputs, run_module) if restore_plan["own_token"] else "nobody"
+    restore_plan["new_login"] = _who_logs_in(inputs, run_module) if restore_plan["uses_given_token"] else "nobody"
     restore_plan["allows_newer_token"] |= restore_plan["new_login"] != "nobody"
     if restore_plan["resumed"] or not restore_plan["replaces_keys"]:
         return restore_plan
@@ -124,10 +124,10 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
         "listing": holders.listing(inputs, uses_target=bool(source.get("snapshot"))),
         "checks_standbys": bool(leader) and _is_openbao(info) and not inputs.in_database,
         "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
-        "kept_token": uses_root_token,
+        "uses_root_token": uses_root_token,
         "has_token": has_token,
-        "own_token": has_token and keys.has_separate_token and not uses_root_token,
-        "replaced_token": uses_root_token and bool(plan.get("own_token")),
+        "uses_given_token": has_token and keys.has_separate_token and not uses_root_token,
+        "replaced_token": uses_root_token and bool(plan.get("uses_given_token")),
         "lost_token": bool(plan.get("has_token")) and bool(leader) and not has_token,
         "restored_file": snapshot_given(inputs) or variables.path("holdfast_result_snapshot"),
         "snapshots": inputs.paths.snapshots,
@@ -309,10 +309,10 @@ def plan_repair(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> 
         **rejoin(inputs, ids, emptied, inputs.result["leader"], restore_plan["api"]),
         "api": {**restore_plan["api"], "url": member_urls},
         "rejoining": reopened + emptied,
-        "reopened": reopened,
+        "restarting_with_data": reopened,
         "leaving": [ids[host] for host in emptied],
         "has_token": plan["has_token"],  # The last plan compares the tokens with those before the restore.
-        "own_token": plan["own_token"],
+        "uses_given_token": plan["uses_given_token"],
     }
 
 
@@ -328,10 +328,10 @@ def rejoin(inputs: RunInputs, ids: dict[str, str], hosts: list[str], leader: str
         "api": api,
         "rejoining": hosts,
         "emptied": hosts,
-        "reopened": [],
+        "restarting_with_data": [],
         "leaving": [],
         "joining": hosts,
-        "first": leader,
+        "first_url": leader,
         "join_keys": {name: api[name] for name in ("shares_file", "shares_command")},
         "voters": [ids[host] for host in hosts if not inputs.members[host].non_voter],
         "non_voters": [ids[host] for host in hosts if inputs.members[host].non_voter],

@@ -49,14 +49,14 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from of_firewalls(inputs, plan)
     yield from of_configure(inputs, plan)
     yield from of_schedule(inputs, plan)
-    has_all_hosts = plan["closing"] == inputs.wanted
-    yield from of_client_files(inputs, plan, has_updated_jobs=plan.get("serves", False) and has_all_hosts)
+    has_all_hosts = plan["run_hosts"] == inputs.wanted
+    yield from of_client_files(inputs, plan, has_updated_jobs=plan.get("ends_unsealed", False) and has_all_hosts)
 
     # A server must serve at the end even if it has unsealed itself, or no task has reported a change for it.
     due_hosts = []
-    for host in in_run(plan, [*plan["installing"], *plan["unsettled"]]):
+    for host in in_run(plan, [*plan["installing"], *plan["forming_cluster"]]):
         was_unsealed = host in plan["before"]["unsealed"]
-        is_due = plan["members"][host]["url"] in plan["asked"] and host not in plan["waiting"]
+        is_due = plan["members"][host]["url"] in plan["urls_to_call"] and host not in plan["postponed_restarts"]
         if is_due and not was_unsealed:
             due_hosts.append(host)
     yield Change(started=due_hosts, updated=in_run(plan, plan["installing"]))
@@ -126,14 +126,14 @@ def _unsealed_by_build(inputs: RunInputs, plan: BuildPlan, hosts: t.Sequence[str
     if inputs.check_mode:  # raft_unseal was skipped.
         return [host for host in hosts if host in before["sealed"]]
     for host in hosts:
-        if plan["members"][host]["url"] == plan["first"] and host not in before["unsealed"]:
+        if plan["members"][host]["url"] == plan["first_url"] and host not in before["unsealed"]:
             unsealed.append(host)
     return [host for host in hosts if host in unsealed]
 
 
 def _of_membership(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     """Yield the unsealing, the joins and the changes of roles."""
-    hosts = in_run(plan, plan["unsettled"])
+    hosts = in_run(plan, plan["forming_cluster"])
     if hosts and (unsealed := _unsealed_by_build(inputs, plan, hosts)):
         yield Change(f"unsealed {', '.join(unsealed)}")
 
@@ -147,7 +147,7 @@ def _of_membership(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     if joined:
         yield Change(f"joined {', '.join(joined)}")
     if plan["switchover"]:
-        yield Change(f"moved the votes to the zone {inputs.active_zone}", updated=plan["unsettled"])
+        yield Change(f"moved the votes to the zone {inputs.active_zone}", updated=plan["forming_cluster"])
     elif changes_roles:
         yield Change(_describe_roles(inputs))
 

@@ -34,8 +34,8 @@ def plan_returning(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     products = [preflight["product"]] if preflight["product"] else server_versions(inputs)
     can_miss_key = any(not product.startswith(HOLDFAST.name) for product in products)
     if not can_miss_key or inputs.in_database or len(inputs.members) == 1:
-        return {"returning": []}
-    return {"returning": preflight["unsealing"]}
+        return {"may_lack_data_key": []}
+    return {"may_lack_data_key": preflight["unsealing"]}
 
 
 def read_states(
@@ -58,12 +58,12 @@ def order_returning(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -
 
     A server that shows that it lacks the key comes first. It is not healthy, so the others may have to wait for it.
     """
-    hosts = plan["returning"]
+    hosts = plan["may_lack_data_key"]
     if inputs.check_mode or _standing_obstacle(inputs):
         return {"entries": {}}
     states = read_states(run_module, plan, hosts, wait_timeout=inputs.wait_timeout).states
     suspects = [host for host in hosts if not states[host]["has_key"]]
-    return {"entries": {"returning": sorted(suspects, key=lambda host: states[host]["has_key"] is None)}}
+    return {"entries": {"may_lack_data_key": sorted(suspects, key=lambda host: states[host]["has_key"] is None)}}
 
 
 def check_data_key(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
@@ -104,7 +104,7 @@ def of_second_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]
     left_out = {}
     in_doubt = []
     rotated_at = ""
-    for host in in_run(plan, plan.get("returning", ())):
+    for host in in_run(plan, plan.get("may_lack_data_key", ())):
         result = inputs.registered(host).result("_hf_data_key")
         if result.get("restarts"):
             restarted.append(host)

@@ -23,7 +23,7 @@ WITHOUT_LEADER: BuildPlan = {
     "non_voters": [],
     "checks_switchover": False,
     "enables_audit": False,
-    "serves": False,
+    "ends_unsealed": False,
     "configures": False,
 }
 

@@ -72,13 +72,13 @@ class NetworkPlan(Plan, total=False):
     port_checks: dict[str, PortCheck]  # the connections that each host tries
     connecting: list[str]  # the hosts that get rules or try connections
     pruning: list[str]  # the hosts whose outdated rules are removed at the end
-    asked: list[str]  # the API addresses to call; a build leaves out those that respond only after a restart
+    urls_to_call: list[str]  # the API addresses to call; a build leaves out those that respond only after a restart
 
 
 class JoinPlan(Plan, total=False):
     """A plan in which servers join."""
 
-    first: str  # the API address of the server to initialize or unseal first, or of the leader after a recovery
+    first_url: str  # the API address of the server to initialize or unseal first, or of the leader after a recovery
     joining: list[str]  # the hosts that join, or whose membership and role are checked; empty without a token
     voters: list[str]  # the node IDs that the run makes or keeps voters
     non_voters: list[str]  # the node IDs that the run makes or keeps non-voters
@@ -88,9 +88,9 @@ class JoinPlan(Plan, total=False):
 class BuildPlan(NetworkPlan, JoinPlan, total=False):
     """The plan of a build or restart."""
 
-    fresh: list[str]  # the servers that may restart at once, because they have no data or their auto-unseal has failed
-    unsettled: list[str]  # all hosts of the run, if it must and can initialize, unseal, join, promote or demote any
-    predicted: list[str]  # in check mode, the servers that do not run yet, and so cannot be contacted
+    restarting_at_once: list[str]  # the servers that have no data, or whose auto-unseal has failed
+    forming_cluster: list[str]  # all hosts of the run, if it can and must initialize, unseal, join or change a vote
+    not_running: list[str]  # in check mode, the servers that do not run yet, and so cannot be contacted
     joins_at_once: bool  # The servers may join in parallel.
     switchover: str  # the description of the votes that move to the active zone, or empty
     checks_switchover: bool  # The roles can be read only after the servers are unsealed.
@@ -100,19 +100,19 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     unseal_ignores: list[str]  # the states of servers that raft_unseal skips
     watched_urls: list[str]  # the servers that must follow the leader before raft_unseal opens another one
     enables_audit: bool  # The run enables the audit devices through the API, as the product cannot declare them.
-    serves: bool  # The cluster is unsealed at the end of the run.
+    ends_unsealed: bool  # The cluster is unsealed at the end of the run.
     configures: bool  # The run applies holdfast_config.
     configuring: list[str]  # the wanted hosts, if there are audit devices, API objects, plugins or snapshot jobs
     # Restarts
-    turn: RestartLock  # the settings of the restart lock
+    restart_lock: RestartLock  # the settings of the restart lock
     restart_tasks: str  # the task file that restarts one server
     testing_seal: list[str]  # the hosts that try their key service
     seal_errors: dict[str, str]  # the errors that the API has reported, by host
     handing_over: list[str]  # the last server with the old configuration, if a server with the new one must lead first
-    undoable: list[str]  # the servers that get the new configuration before it
-    undoing: list[str]  # the same, once none of them could lead
+    rollback_candidates: list[str]  # the servers that get the new configuration before it
+    rolling_back: list[str]  # the same, once none of them could lead
     dead_mounts: list[str]  # the paths of the mounts that served nothing before the run
-    fault: str  # the reason why the run went back
+    rollback_reason: str  # the reason why the run went back
     # The plugins of holdfast_plugins
     adding_plugins: list[str]  # the servers that first restart with their old version and with all plugins
     preparing_mounts: list[str]  # the hosts of the run, if it tunes the mounts before the restarts

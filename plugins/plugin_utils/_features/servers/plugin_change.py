@@ -52,7 +52,7 @@ def plan_change(
     versions = wanted_versions(inputs)
     if not versions or not preflight["initialized"]:
         return {}
-    is_complete = set(inputs.wanted) <= set(inputs.play_hosts) and not preflight["waiting"]
+    is_complete = set(inputs.wanted) <= set(inputs.play_hosts) and not preflight["postponed_restarts"]
     plan: BuildPlan = {"moves_mounts": is_complete and bool(preflight["token"])}
     new_version = version_change.detect(inputs, [*starting, *restarting])
     is_changed = new_version.hosts or version_change.with_other_plugins(inputs, [*starting, *restarting])
@@ -82,7 +82,7 @@ def plan_change(
     if at_risk and not inputs.check_mode:
         plan["adding_plugins"] = restarting
         plan["handing_over"] = restarting[-1:] if restarting[1:] else []
-        plan["undoable"] = restarting[:-1]
+        plan["rollback_candidates"] = restarting[:-1]
     return plan
 
 

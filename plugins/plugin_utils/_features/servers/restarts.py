@@ -25,12 +25,12 @@ from .plan import BuildPlan
 def hand_over(inputs: RunInputs, restarting: t.Sequence[str]) -> BuildPlan:
     """Plan a test of the new configuration: a restarted server must lead before the last one restarts.
 
-    If none can lead, the `undoable` hosts are rolled back. A new version or seal cannot be rolled back, and gets no
-    test.
+    If none can lead, the `rollback_candidates` are rolled back. A new version or seal cannot be rolled back, and
+    gets no test.
     """
     undoable = _undoable(inputs, restarting)
     can_lead = any(not inputs.members[host].non_voter for host in undoable)
-    return {"handing_over": [restarting[-1]] if can_lead else [], "undoable": undoable}
+    return {"handing_over": [restarting[-1]] if can_lead else [], "rollback_candidates": undoable}
 
 
 def _undoable(inputs: RunInputs, restarting: t.Sequence[str]) -> list[str]:
@@ -78,14 +78,15 @@ def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> 
         raise RaftError(error)
     message = (
         f"With the new configuration, no server is active or serves requests as the leader. So it was rolled back on "
-        f"{', '.join(plan['undoable'])}: correct the inventory, and run again. The error was: {error.rstrip('.')}"
+        f"{', '.join(plan['rollback_candidates'])}: correct the inventory, and run again. "
+        f"The error was: {error.rstrip('.')}"
     )
-    return {**kept(plan), "undoing": plan["undoable"], "fault": message}
+    return {**kept(plan), "rolling_back": plan["rollback_candidates"], "rollback_reason": message}
 
 
 def plan_rollback_unless_denied(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> BuildPlan:
     """Plan the rollback, but go on without the handover if the token may not ask the leader to step down."""
     if inputs.result["stepping_down"] and inputs.result["denied"]:
         warning = "the token may not use sys/step-down, so no other server has led before"
-        return {**kept(plan), "undoing": [], "warnings": [warning]}
+        return {**kept(plan), "rolling_back": [], "warnings": [warning]}
     return plan_rollback(inputs, run_module, plan)

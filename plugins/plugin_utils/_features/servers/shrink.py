@@ -70,7 +70,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     staying += [member.node_id for member in inputs.members.values()]
     rules = firewall.removal(inputs, [*inputs.wanted, *leavers], staying)
     return {
-        "asked": urls,
+        "urls_to_call": urls,
         "firewall": rules,
         "pruning": [host for host in inputs.wanted if host in rules["node_ids"]],
         "removed": inputs.removed,

@@ -23,7 +23,8 @@ CHOICE = (
 
 def check_namespaces(inputs: RunInputs, run_module: RunModule, preflight: Preflight) -> None:
     """Raise RaftError if the run brings the default to a cluster in which a namespace may have its own seal."""
-    inspections = [inputs.registered(host).inspection for host in inputs.play_hosts if host not in preflight["waiting"]]
+    postponed = preflight["postponed_restarts"]
+    inspections = [inputs.registered(host).inspection for host in inputs.play_hosts if host not in postponed]
     gaining = [inspection for inspection in inspections if inspection.get("gains_standby_default")]
     can_have_seals = any(version_numbers(version) >= namespace_probe.FIRST_VERSION for version in preflight["versions"])
     # Without a leader, such namespaces are sealed already, and the run may be the repair.

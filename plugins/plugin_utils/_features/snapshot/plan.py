@@ -21,6 +21,6 @@ class Retention(t.TypedDict):
 
 class SnapshotPlan(Plan, total=False):
     snapshot_file: str  # the file to save on the controller
-    older: Retention  # the earlier snapshots that may be deleted
+    retention: Retention  # the earlier snapshots that may be deleted
     directories: list[str]  # the directories that the run needs on the controller
     can_save: bool  # False in check mode, if the directory for the snapshot does not exist yet.

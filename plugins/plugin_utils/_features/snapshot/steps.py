@@ -45,7 +45,11 @@ def snapshot(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> SnapshotP
         "snapshot_file": path,
         "directories": [os.path.dirname(path)],
         "can_save": not inputs.check_mode or os.path.isdir(os.path.dirname(path)),
-        "older": {"stem": f"{directory}/{name.stem}", "ending": name.ending, "keep": keep if name.cluster_id else 0},
+        "retention": {
+            "stem": f"{directory}/{name.stem}",
+            "ending": name.ending,
+            "keep": keep if name.cluster_id else 0,
+        },
     }
 
 
@@ -90,7 +94,7 @@ def report_snapshot(inputs: RunInputs, _run_module: RunModule, plan: SnapshotPla
         summary = f"saved {plan['snapshot_file']}: index {saved['index']}, {saved['size']} bytes of state"
     elif "entries" in saved:
         summary = f"saved {plan['snapshot_file']}: {saved['entries']} entries"
-    return {"summary": summary, "surplus": _surplus(plan["older"])}
+    return {"summary": summary, "surplus": _surplus(plan["retention"])}
 
 
 def _surplus(retention: Retention) -> list[str]:

@@ -41,7 +41,7 @@ def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> Plan:
     play_hosts = [host for host in inputs.wanted if host in inputs.play_hosts]
     seal = seal_migration.state_of(wanted.values())
     return {
-        "closing": play_hosts or list(inputs.play_hosts),  # --limit may name only a host that leaves.
+        "run_hosts": play_hosts or list(inputs.play_hosts),  # --limit may name only a host that leaves.
         "before": {
             "leaders": [host for host, node in wanted.items() if node.is_leader],
             "sealed": [host for host, node in wanted.items() if node.initialized and node.sealed],
@@ -106,7 +106,7 @@ def _wait(
 ) -> list[str]:
     """Wait for a state in which the run has succeeded, and describe it. Raise RaftError if none comes."""
     waiter = Waiter(0)
-    if inputs.registered(inputs.play_hosts[0]).summary.get("timed_out_at", 0) < plan["made"]:
+    if inputs.registered(inputs.play_hosts[0]).summary.get("timed_out_at", 0) < plan["made_at"]:
         waiter = Waiter(inputs.wait_timeout)
     sends_token = inputs.playbook.closes_with_token
     if inputs.old_group and inputs.variables.flag("holdfast_back"):
@@ -162,7 +162,7 @@ def _describe_run(inputs: RunInputs, plan: Plan, changes: t.Sequence[Change]) ->
     has_key_holders = "holdfast_leave_sealed" in playbook.variables and plan["leave_sealed"]
     outcome = inputs.registered(inputs.play_hosts[0]).outcome
     return verdict.Run(
-        hosts=plan["closing"],
+        hosts=plan["run_hosts"],
         started=started,
         updated=updated.intersection(before["serving"]),
         leaders_before=before["leaders"],
@@ -179,7 +179,7 @@ def _is_partial(inputs: RunInputs, plan: Plan) -> bool:
     if inputs.playbook.repairs is not Repair.SERVERS:
         return inputs.playbook.repairs is Repair.FILES
     voters = [host for host, member in plan["members"].items() if not member["non_voter"]]
-    repaired = [host for host in voters if host in plan["closing"] and host not in plan.get("waiting", ())]
+    repaired = [host for host in voters if host in plan["run_hosts"] and host not in plan.get("postponed_restarts", ())]
     return len(repaired) <= len(voters) / 2
 
 

@@ -137,7 +137,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
         "next": [step._asdict() for step in next_steps],
     }
     result: ModuleResult = {
-        "made": time.time(),
+        "made_at": time.time(),
         "summary": as_message(lines),
         "reported": reported,
         "ends_run": fails or inputs.playbook.diagnoses,
@@ -159,7 +159,7 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     result["needs_no_tasks"] = not plan.get("checks_policies") and not any(result[key] for key in NEED_TASKS)
     if successor_hosts and not result["log_hosts"] and not tried_hosts:
         result["info"] = info
-    if not plan.get("settled") and outage(evidence):
+    if not plan.get("nothing_due") and outage(evidence):
         result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
     if problems:
         causes = "; ".join(problem.cause for problem in problems)
@@ -190,7 +190,7 @@ def _unchecked(inputs: RunInputs, plan: StatusPlan, evidence: Evidence, tried_ho
 
 def _known_state(inputs: RunInputs, plan: StatusPlan) -> ClusterInfo | None:
     """Return the cluster's state if this run has read it since its last change. Reading it again is slow."""
-    if plan.get("settled"):
+    if plan.get("nothing_due"):
         return plan["info"]
     if inputs.result.get("tried_hosts"):  # The step is repeated only to add what those hosts have found.
         return t.cast("ClusterInfo | None", inputs.registered(inputs.play_hosts[0]).summary.get("info"))
@@ -208,7 +208,7 @@ def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Varia
         info = read_cluster(inputs, run_module, read_metrics=False)
     except RaftError:  # The run has succeeded, and must print its report.
         return shown
-    current_plan = t.cast(StatusPlan, {**plan, "info": info, "settled": True})
+    current_plan = t.cast(StatusPlan, {**plan, "info": info, "nothing_due": True})
     reports = {
         "has_logs": shown["has_logs"],
         "tried_hosts": shown.get("tried_hosts", []),
@@ -227,7 +227,7 @@ def _checks_successors(inputs: RunInputs, plan: Plan, evidence: Evidence) -> boo
     """
     if inputs.playbook.diagnoses or inputs.variables.has("_hf_replaced"):
         return False
-    changes_nothing = bool(plan.get("settled")) and not plan.get("restarting")
+    changes_nothing = bool(plan.get("nothing_due")) and not plan.get("restarting")
     return not changes_nothing or leader_needs.has_needs_outside_build(inputs, evidence)
 
 
@@ -393,7 +393,7 @@ def run_facts(inputs: RunInputs, plan: Plan, wrote_shell: bool = False) -> summa
     `wrote_shell` is true if the run writes or changes the shell file.
     """
     api = plan["api"]
-    outdated = [*plan.get("waiting", ()), *plan.get("restarting", ())]
+    outdated = [*plan.get("postponed_restarts", ()), *plan.get("restarting", ())]
     finishes_upgrade = inputs.playbook.upgrades and inputs.variables.flag("holdfast_finish_upgrade")
     return summary.Run(
         name=inputs.name,

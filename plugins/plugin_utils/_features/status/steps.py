@@ -44,7 +44,7 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
     info = read_cluster(
         inputs, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
     )
-    entries: StatusPlan = {"info": info, "settled": True}
+    entries: StatusPlan = {"info": info, "nothing_due": True}
     if retired := [host for host in inputs.leavers if host not in inputs.wanted]:
         leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
         leading = [host for host, member in inputs.members.items() if member.url in leader_urls]

@@ -157,7 +157,7 @@ def _may_repair(inputs: RunInputs, plan: Plan, server: ServerFacts, finding: Fin
     has_file_fault = finding.rule == "audit_unusable" and audit.has_failing_file(server)
     if has_file_fault and inspection.get("planned") and inputs.playbook.builds:
         return True  # The role prepares the directories of the logs.
-    if finding.rule == "data_key_missing" and server.name in plan.get("returning", ()):
+    if finding.rule == "data_key_missing" and server.name in plan.get("may_lack_data_key", ()):
         return True
     if server.name not in plan.get("restarting", ()):
         return False

@@ -103,10 +103,10 @@ def test_an_outdated_ansible_core_is_detected(version: str, old: bool) -> None:
     ("plans", "pattern"),
     [
         # Colons cannot separate IPv6 addresses.
-        ({"a": {"made": 1, "restarting": ["2001:db8::12", "a"]}}, "2001:db8::12,a"),
-        ({"a": {"made": 1, "restarting": []}}, "all:!all"),
+        ({"a": {"made_at": 1, "restarting": ["2001:db8::12", "a"]}}, "2001:db8::12,a"),
+        ({"a": {"made_at": 1, "restarting": []}}, "all:!all"),
         # Host a became unreachable after the first plan.
-        ({"a": {"made": 1, "restarting": ["a"]}, "b": {"made": 2, "restarting": ["b"]}}, "b"),
+        ({"a": {"made_at": 1, "restarting": ["a"]}, "b": {"made_at": 2, "restarting": ["b"]}}, "b"),
         ({"a": {"changed": False, "skipped": True}}, "all:!all"),  # import_playbook with a condition
         ({}, "all:!all"),  # --tags or --start-at-task selected the user's own later play.
     ],

@@ -64,7 +64,7 @@ def test_no_restart_leaves_a_server_sealed_by_surprise(build, key_count, new_def
     build.options = options
     with failing(error):
         result = build.run()
-        assert (result["waiting"], result["restarting"]) == ((["n2"], []) if waits else ([], ["n2"]))
+        assert (result["postponed_restarts"], result["restarting"]) == ((["n2"], []) if waits else ([], ["n2"]))
 
 
 @pytest.mark.parametrize(("status", "fails"), [(204, False), (404, False), (500, True), (502, True), (0, True)])

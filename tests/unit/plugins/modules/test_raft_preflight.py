@@ -109,11 +109,11 @@ def test_deferred_restarts_are_not_validated(build: Build) -> None:
     build.keep({"root_token": build.cluster.token})
     build.options["restart"] = False
     result = build.run()
-    assert (result["restarting"], result["waiting"], result["settled"]) == ([], LEADER_LAST, True)
+    assert (result["restarting"], result["postponed_restarts"], result["nothing_due"]) == ([], LEADER_LAST, True)
     build.lab.nodes["n3"].stop()
     for node_id in ("n2", "n3"):
         build.hosts[node_id].update(present=False, restart=False)
-    assert build.run()["waiting"] == ["n1"]
+    assert build.run()["postponed_restarts"] == ["n1"]
     build.options["restart"] = True
     build.keep({"keys_base64": build.cluster.shares, "root_token": build.cluster.token})
     assert "n1 has a pending change" in build.refused()
@@ -124,9 +124,9 @@ def test_the_cluster_state_is_returned_when_there_is_nothing_to_do(build: Build)
     result = build.run()
     info = run_module(
         raft_info.main,
-        {"url": result["asked"], "ca_cert": build.ca, "token_file": str(build.keys), "read_metrics": False},
+        {"url": result["urls_to_call"], "ca_cert": build.ca, "token_file": str(build.keys), "read_metrics": False},
     )
-    assert result["settled"]
+    assert result["nothing_due"]
     for found in (result["info"], info):  # These depend on the moment of the call.
         del found["observed"]["time"]
         for node in found["nodes"]:
@@ -318,10 +318,10 @@ def test_servers_without_data_are_restarted_at_once(build: Build) -> None:
     build.hosts["n4"] = build.host("n4", restart=True)
     build.pending("n2")
     result = build.run()
-    assert (result["fresh"], result["restarting"], result["joining"]) == (["n4"], ["n2"], ["n4"])
+    assert (result["without_data"], result["restarting"], result["joining"]) == (["n4"], ["n2"], ["n4"])
     build.lab.nodes["n4"].stop()
-    assert build.run()["fresh"] == ["n4"], "it listens somewhere else"
-    assert build.hosts["n4"]["url"] in build.run()["asked"], "it answers after that"
+    assert build.run()["without_data"] == ["n4"], "it listens somewhere else"
+    assert build.hosts["n4"]["url"] in build.run()["urls_to_call"], "it answers after that"
 
 
 def test_a_voter_that_lost_its_disk_is_refused_with_instructions(build: Build) -> None:

@@ -21,7 +21,7 @@ def test_empty_variables_count_as_unset() -> None:
     """For example, `-e holdfast_home=$UNSET` must not move the key directory to /pki."""
     empty = run_inputs(**{**dict.fromkeys(SETTINGS, ""), "holdfast_home": f"{HOME}/prod"}).described()
     absent = run_inputs().described()
-    assert {**empty, "made": 0} == {**absent, "made": 0}
+    assert {**empty, "made_at": 0} == {**absent, "made_at": 0}
     assert (empty["leave_sealed"], empty["name"]) == (False, "holdfast")
 
 
@@ -116,7 +116,7 @@ def test_node_ids_map_to_hosts_and_urls() -> None:
     )
     assert found["url_of"] == {"a": "https://a:8200", "sec-2": "https://b:8200"}
     assert found["host_of"] == {"a": "a", "sec-2": "b"}
-    sides = [(member["turn_file"], member["become"]) for member in found["members"].values()]
+    sides = [(member["restart_lock_file"], member["become"]) for member in found["members"].values()]
     assert sides == [("/etc/holdfast/one/turn", False), ("/etc/holdfast/default/turn", True)]
 
 

@@ -41,25 +41,25 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 
 
 @pytest.mark.parametrize(
-    ("judged", "given", "unsettled", "joining", "voters"),
+    ("judged", "given", "forming_cluster", "joining", "voters"),
     [
         ({}, {}, 3, ["n1", "n2", "n3"], 3),
-        ({"settled": True}, {}, 0, ["n1", "n2", "n3"], 3),
+        ({"nothing_due": True}, {}, 0, ["n1", "n2", "n3"], 3),
         ({"initialized": False, "shares": False, "token": False}, {}, 3, ["n1", "n2", "n3"], 3),
         ({"shares": False}, {}, 0, ["n1", "n2", "n3"], 3),  # No step needs the keys, or preflight would have failed.
         ({"shares": False, "joining": ["n3"]}, {"holdfast_leave_sealed": "yes"}, 3, ["n3"], 2),
         ({"token": False}, {}, 3, [], 0),
-        ({"asked": URLS[1:]}, {}, 3, ["n2", "n3"], 3),
-        ({"asked": []}, {}, 0, [], 3),
+        ({"urls_to_call": URLS[1:]}, {}, 3, ["n2", "n3"], 3),
+        ({"urls_to_call": []}, {}, 0, [], 3),
         ({}, {"check_mode": True}, 3, [], 3),  # No server is running yet.
         ({}, {"limit": ["n2"]}, 1, ["n2"], 1),
     ],
 )
 def test_joining_servers_are_selected(
-    judged: ModuleResult, given: dict[str, t.Any], unsettled: int, joining: list[str], voters: int
+    judged: ModuleResult, given: dict[str, t.Any], forming_cluster: int, joining: list[str], voters: int
 ) -> None:
     found = build.build(run_inputs(**given), Servers(preflight={**JUDGED, **judged}), {})
-    assert (len(found["unsettled"]), found["joining"], len(found["voters"])) == (unsettled, joining, voters)
+    assert (len(found["forming_cluster"]), found["joining"], len(found["voters"])) == (forming_cluster, joining, voters)
 
 
 @pytest.mark.parametrize(
@@ -96,9 +96,9 @@ def test_a_host_that_is_up_to_date_is_not_visited_again(
 
 @pytest.mark.parametrize("certificates_due", [False, True])
 def test_the_summary_reads_the_servers_again_if_a_host_changes(certificates_due: bool) -> None:
-    servers = Servers(preflight={**JUDGED, "settled": True, "certificates_due": certificates_due})
+    servers = Servers(preflight={**JUDGED, "nothing_due": True, "certificates_due": certificates_due})
     hosts = {host: {"_holdfast_node_seen": {"running": True}} for host in run_inputs().members}
-    assert build.build(run_inputs(hosts=hosts), servers, {})["settled"] is not certificates_due
+    assert build.build(run_inputs(hosts=hosts), servers, {})["nothing_due"] is not certificates_due
 
 
 def test_a_cluster_that_does_not_exist_cannot_grow() -> None:
@@ -168,7 +168,7 @@ def test_restart_prerequisites_are_checked(judged: ModuleResult, given: dict[str
 
 def test_the_restart_lock_covers_the_start_of_a_reboot() -> None:
     found = build.rolling_restart(run_inputs("rolling_restart", holdfast_reboot="yes"), Servers(preflight=JUDGED), {})
-    assert (found["restart_tasks"], found["turn"]["seconds"]) == ("restart", 60)
+    assert (found["restart_tasks"], found["restart_lock"]["seconds"]) == ("restart", 60)
 
 
 def with_dead_n4(*names: str) -> ModuleResult:
@@ -202,7 +202,7 @@ def test_shrink_selects_the_servers_to_remove_and_wipe(
     there: tuple[str, ...], given: dict[str, t.Any], leaving: list[str], wiped: list[str]
 ) -> None:
     found = shrink.shrink(run_inputs("shrink", **given), Servers(raft_info=with_dead_n4(*there)), {})
-    assert (found["leaving"], found["wiped"], found["asked"]) == (leaving, wiped, URLS)
+    assert (found["leaving"], found["wiped"], found["urls_to_call"]) == (leaving, wiped, URLS)
     assert found["leaving_hosts"] == [host for host in leaving if host in HOSTS]
 
 
@@ -235,7 +235,7 @@ def test_clean_keeps_keys_that_belong_to_another_cluster(
         raft_keys_info={"shares": {"status": "proven" if noted == "https://old:8200" else "wrong"}},
     )
     found = clean.clean(run_inputs("clean", **given), run_module, {"all_hosts": ["n1", "n2", "n3"]})
-    assert found["keeps"] == keeps
+    assert found["keeps_keys"] == keeps
     left = clean.list_controller_files(run_inputs("clean", **given), run_module, found)
     assert (str(shares) in left.get("files", ())) == (not keeps)
     assert ("They were left there" in left.get("kept", "")) == keeps
@@ -266,7 +266,7 @@ def test_only_the_playbooks_own_snapshots_are_pruned(tmp_path: pathlib.Path) -> 
     assert found["snapshot_file"].startswith(f"{tmp_path}/a-12345678-2")
     assert snapshot.report_snapshot(named, Servers(), found)["surplus"] == [str(tmp_path / name) for name in names[:2]]
     silent = snapshot.snapshot(named, Servers(raft_info={"failed": True}), {})
-    assert silent["older"]["keep"] == 0, "whose they are is not known"
+    assert silent["retention"]["keep"] == 0, "whose they are is not known"
 
 
 @pytest.mark.parametrize(
@@ -284,7 +284,7 @@ def test_a_restore_selects_the_token_to_continue_with(
     given: dict[str, t.Any], answers: list[ModuleResult], kept: bool, own: bool
 ) -> None:
     found = restore.restore(run_inputs("restore", **given), Servers(raft_info=list(answers)), {})
-    assert (found["kept_token"], found["own_token"]) == (kept, own)
+    assert (found["uses_root_token"], found["uses_given_token"]) == (kept, own)
     assert found["api"]["token_file"].endswith("init.json") == (kept or not given)
     after = restore.restore(run_inputs("restore"), Servers(raft_info=members()), found)
     assert after["lost_token"] == found["has_token"]
@@ -377,7 +377,7 @@ def test_the_plan_reads_a_disabled_seal_as_the_servers_do(value: t.Any, disabled
     ids=["snapshot", "dump", "check mode"],
 )
 def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
-    earlier = {"snapshot_file": "/s/a", "older": {"stem": "/s/prod", "ending": "snap", "keep": 0}}
+    earlier = {"snapshot_file": "/s/a", "retention": {"stem": "/s/prod", "ending": "snap", "keep": 0}}
     assert snapshot.report_snapshot(run_inputs("snapshot", result=result), Servers(), earlier) == {
         "summary": said,
         "surplus": [],
@@ -389,7 +389,7 @@ def test_a_saved_file_is_described(result: dict[str, t.Any], said: str) -> None:
     [(["/a", "/b"], "their encrypted share: /a, /b."), ([], "one of the unseal keys in /home/ada/prod/secrets/")],
 )
 def test_key_holders_are_told_where_their_keys_are(files: list[str], advice: str) -> None:
-    earlier = {"first": URLS[0], "new_cluster": {"secret_threshold": 3}}
+    earlier = {"first_url": URLS[0], "new_cluster": {"secret_threshold": 3}}
     said = build.instruct_key_holders(run_inputs(result={"share_files": files}), Servers(), earlier)["summary"]
     assert f"{URLS[0]} is sealed: 0 of 3 shares. Give each key holder {advice}" in said
 
@@ -415,7 +415,7 @@ def test_a_rekey_says_where_the_keys_are_even_if_it_cannot_prove_them() -> None:
 def test_the_restart_lock_names_the_run_and_outlasts_another_run(
     given: dict[str, t.Any], description: str, timeout: int
 ) -> None:
-    turn = build.build(run_inputs(**given), Servers(preflight=JUDGED), {})["turn"]
+    turn = build.build(run_inputs(**given), Servers(preflight=JUDGED), {})["restart_lock"]
     assert turn["description"].startswith(description)
     assert turn["timeout"] == timeout
 
@@ -587,7 +587,7 @@ def test_where_a_snapshot_is_saved(given: dict[str, t.Any], file: str, keep: int
     servers = Servers(raft_info={"nodes": [{"cluster_id": ""}, {"cluster_id": "12345678-90ab"}]})
     found = snapshot.snapshot(run_inputs("snapshot", **given), servers, {})
     assert re.fullmatch(file, found["snapshot_file"])
-    assert (found["older"]["keep"], found["can_save"]) == (keep, can_save)
+    assert (found["retention"]["keep"], found["can_save"]) == (keep, can_save)
 
 
 @pytest.mark.parametrize("keep", [-1, 0, 1, 2])
@@ -595,7 +595,7 @@ def test_a_snapshot_from_the_future_does_not_displace_the_new_one(tmp_path: path
     old, _new, _future = files = [tmp_path / f"prod-12345678-{year}0101T000000Z.snap" for year in (2020, 2021, 2999)]
     for file in files:
         file.touch()
-    earlier = {"older": {"stem": f"{tmp_path}/prod-12345678", "ending": "snap", "keep": keep}}
+    earlier = {"retention": {"stem": f"{tmp_path}/prod-12345678", "ending": "snap", "keep": keep}}
     surplus = snapshot.report_snapshot(run_inputs("snapshot"), Servers(), earlier)["surplus"]
     assert surplus == ([str(old)] if keep == 1 else [])
 
@@ -632,7 +632,7 @@ def test_clean_recognises_its_keys_under_another_spelling_of_the_address(tmp_pat
     record_owners(tmp_path / "secrets/init.json", "https://N1.:8200/")
     (tmp_path / "secrets/init.json").touch()
     plan = clean.clean(run_inputs("clean", holdfast_home=str(tmp_path)), Servers(), {"all_hosts": list(HOSTS)})
-    assert (plan["keeps"], plan["key_user_urls"]) == (False, URLS)
+    assert (plan["keeps_keys"], plan["key_user_urls"]) == (False, URLS)
 
 
 @pytest.mark.parametrize(
@@ -679,7 +679,7 @@ def test_keys_that_a_silent_server_may_need_are_saved(tmp_path, error, port_stat
     test_cluster = {"holdfast_home": str(tmp_path), "holdfast_local_dir": str(tmp_path)}
     for overrides in ({}, OVERRIDES):
         run = run_inputs("clean", hosts=hosts, **test_cluster, **overrides)
-        result = clean.list_controller_files(run, servers, {"key_user_urls": URLS[:1], "keeps": False})
+        result = clean.list_controller_files(run, servers, {"key_user_urls": URLS[:1], "keeps_keys": False})
         assert [copy["src"] for copy in result["saved"]] == [str(keys)] * is_saved
         assert (URLS[0] in result["saved_note"]) == is_saved
 
@@ -704,7 +704,7 @@ def test_the_report_of_clean_names_the_backups_that_remain(tmp_path, kept, endin
 
 
 def deleted_files(**variables):
-    earlier = {"key_user_urls": URLS, "keeps": False}
+    earlier = {"key_user_urls": URLS, "keeps_keys": False}
     return clean.list_controller_files(run_inputs("clean", **variables), Servers(raft_info={"nodes": []}), earlier)[
         "files"
     ]

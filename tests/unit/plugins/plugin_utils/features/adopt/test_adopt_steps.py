@@ -348,7 +348,11 @@ def planned(reports=None, answers=None, restarting=tuple(ALL), **variables):
 
 def test_a_snapshot_comes_first_and_an_adopted_server_leads_before_the_last_one_is_switched():
     result = planned()
-    assert (result["saving_first"], result["handing_over"], result["undoable"]) == (["n1"], ["n3"], ["n1", "n2"])
+    assert (result["saving_first"], result["handing_over"], result["rollback_candidates"]) == (
+        ["n1"],
+        ["n3"],
+        ["n1", "n2"],
+    )
     with pytest.raises(RaftError, match="the snapshot was not saved: denied"):
         step("adopt", "report_rollback_snapshot")(run_inputs("adopt", result={"msg": "denied"}), Servers(), result)
 
@@ -364,7 +368,7 @@ def test_an_undo_does_not_compare_the_audit_devices_that_it_does_not_apply(playb
 
 def test_a_repeated_run_can_also_roll_back_the_servers_of_the_first():
     result = planned({"n1": report(stage="adopted")}, restarting=["n2", "n3"])
-    assert (result["undoable"], "saving_first" in result) == (["n1", "n2"], False)
+    assert (result["rollback_candidates"], "saving_first" in result) == (["n1", "n2"], False)
     with pytest.raises(RaftError, match="n1: it was adopted with other settings"):
         planned({"n1": report(stage="adopted", outdated=True)})
 
@@ -376,7 +380,7 @@ def test_all_go_back_if_the_adopted_leader_does_not_serve_a_mount():
     with pytest.raises(RaftError, match=r"does not serve plugin/$") as error:
         step("adopt", "check_mounts")(run_inputs("adopt"), servers, earlier)
     failure = {"msg": str(error.value), "stepping_down": False, "checking_mounts": True}
-    assert step("adopt", "plan_rollback")(run_inputs("adopt", result=failure), servers, earlier)["undoing"] == [
+    assert step("adopt", "plan_rollback")(run_inputs("adopt", result=failure), servers, earlier)["rolling_back"] == [
         "n1",
         "n2",
     ]
@@ -431,7 +435,7 @@ def test_the_keys_must_be_valid_unless_others_unseal(seal_type, status, error):
             "relative path",
             True,
         ),
-        ({"preflight": {**JUDGED, "waiting": ALL}}, "holdfast_restart is false", True),
+        ({"preflight": {**JUDGED, "postponed_restarts": ALL}}, "holdfast_restart is false", True),
     ],
 )
 def test_which_clusters_cannot_be_adopted(answers, error, stops_a_repeated_run):
@@ -455,7 +459,7 @@ def test_a_cluster_with_a_problem_is_adopted_only_with_force(monkeypatch, server
 def test_hosts_that_were_added_later_are_not_given_back():
     reports = {"n1": report(stage="adopted"), "n2": report(stage="old"), "n3": report(stage="managed")}
     result = planned(reports, restarting=["n1"], holdfast_undo_adoption=True)
-    assert (result["adoption"], result["returned"]) == ("undo", ["n1", "n2"])
+    assert (result["adoption"], result["restoring_units"]) == ("undo", ["n1", "n2"])
 
 
 @pytest.mark.parametrize(

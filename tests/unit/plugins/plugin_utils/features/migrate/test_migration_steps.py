@@ -143,7 +143,10 @@ class World:
             migration = migrate_stages.Migration(
                 Clusters(self.planned(**variables), self.module), self.earlier, self.open_copy
             )
-            plays = {**dict.fromkeys(("save", "restore", "unseal", "prove"), "moving"), "release": "returning"}
+            plays = {
+                **dict.fromkeys(("save", "restore", "unseal", "prove"), "migrating_hosts"),
+                "release": "rolling_back",
+            }
             found = getattr(migration, name)() if name not in plays or migration.plays()[plays[name]] else {}
             self.earlier = found if name == "plan" else {}
             self.changed, self.said = self.changed or migration.changed, [*self.said, *found.get("summary", ())]
@@ -168,7 +171,10 @@ class World:
             self.act()
             self.hosts[host]["_hf_data"] = {"installed": True, "last_index": 0}
         for host in found.get("joining", ()):
-            assert (found["first"], found["join_keys"]["shares_file"]) == ("https://new1:8200", str(self.keys("new")))
+            assert (found["first_url"], found["join_keys"]["shares_file"]) == (
+                "https://new1:8200",
+                str(self.keys("new")),
+            )
             self.act()
             if host in found["emptied"]:
                 self.new.members.append(host)
@@ -339,7 +345,7 @@ class World:
         return {"counts": {"secret": 1}, "not_compared": {}, "settings_only": [], "fields_not_compared": []}
 
     def assert_moved(self, result):
-        assert (result["moved"], self.stage, self.out_of_service) == (self.new.hosts, "done", ["old"])
+        assert (result["migrated_hosts"], self.stage, self.out_of_service) == (self.new.hosts, "done", ["old"])
         assert (self.new.serves, self.new.data, self.new.canaries, self.old.running) == (True, "old", False, set())
         assert self.keys("new").read_text() == "old"
         assert self.proven
@@ -375,11 +381,11 @@ def test_a_move_is_proven_and_happens_once(tmp_path, target, restored):
     assert (removing["remove"], revoking["hosts"]) == (["aws/"], world.old.hosts)
     assert world.called("new copy")[0]["snapshot"] == restored
     world.calls.clear()
-    assert world.run()["moved"] == world.new.hosts
+    assert world.run()["migrated_hosts"] == world.new.hosts
     assert (world.changed, {name.split()[1] for name, _options in world.calls}) == (False, {"raft_info"})
-    moved = {"moved": world.new.hosts}
+    moved = {"migrated_hosts": world.new.hosts}
     last_plan = step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": [{}]}, moved)
-    assert (last_plan["has_token"], last_plan["moved"]) == (True, world.new.hosts)
+    assert (last_plan["has_token"], last_plan["migrated_hosts"]) == (True, world.new.hosts)
     with pytest.raises(RaftError, match="The data has moved, but holdfast cannot be read with its token"):
         step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": []}, {})
 
@@ -425,7 +431,7 @@ def test_a_killed_move_is_finished_by_the_next_run(tmp_path, target, suffix):
 def test_a_killed_move_can_be_undone(tmp_path, target):
     for world in interrupted(tmp_path, target=target):
         if (stage := world.stage) != "none":
-            assert "fault" not in world.run(holdfast_back=True)
+            assert "rollback_reason" not in world.run(holdfast_back=True)
             world.assert_back()
             assert world.stage == ("none" if stage in ("begun", "stopping") else "returned")
 
@@ -436,7 +442,7 @@ def test_a_killed_return_is_finished_by_any_run(tmp_path, back):
     for world in interrupted(tmp_path, World.run, holdfast_back=True):
         if world.stage != "done":
             stages.add(world.stage)
-            assert ("fault" in world.run(holdfast_back=back)) is not back
+            assert ("rollback_reason" in world.run(holdfast_back=back)) is not back
             world.assert_back()
     assert stages == {"returning"}
 
@@ -457,8 +463,8 @@ def test_a_failure_after_the_stop_puts_the_old_cluster_back(tmp_path, name, answ
     world.run(STEPS[:2])
     world.answers[name] = answer
     result = world.run(STEPS[2:])
-    assert cause in result["fault"]
-    assert ("moved" in result, world.stage) == (False, stage)
+    assert cause in result["rollback_reason"]
+    assert ("migrated_hosts" in result, world.stage) == (False, stage)
     world.assert_back()
 
 
@@ -467,7 +473,7 @@ def test_the_last_error_has_the_advice_for_its_cause(tmp_path, name):
     world = World(tmp_path)
     world.run(STEPS[:2])
     world.answers[name] = {"failed": True, **symptoms.as_result([symptoms.next_playbook("status")])}
-    cause = world.run(STEPS[2:])["fault"].partition("The cause: ")[2]
+    cause = world.run(STEPS[2:])["rollback_reason"].partition("The cause: ")[2]
     assert cause.startswith(f"{name.split()[1]} failed: ")
     assert "status" in cause.split()[-1]
 
@@ -506,7 +512,7 @@ def test_no_server_is_restarted_before_it_has_the_snapshot(tmp_path):
     world = World(tmp_path)
     world.run(STEPS[:2])
     world.raft_snapshot = lambda _cluster, **_options: {"failed": True, "needs_restart": True}
-    assert "to receive the snapshot" in world.run(STEPS[2:])["fault"]
+    assert "to receive the snapshot" in world.run(STEPS[2:])["rollback_reason"]
     world.assert_back()
 
 
@@ -522,7 +528,7 @@ def test_nothing_is_sent_to_a_cluster_without_a_leader(tmp_path):
     world = World(tmp_path)
     world.run(STEPS[:2])
     world.new.running.discard("new2")
-    assert "holdfast to elect a leader" in world.run(STEPS[2:])["fault"]
+    assert "holdfast to elect a leader" in world.run(STEPS[2:])["rollback_reason"]
     assert not world.called("new raft_snapshot restored")
 
 
@@ -530,7 +536,7 @@ def test_the_other_servers_join_only_after_the_proof(tmp_path):
     world = World(tmp_path, target="OpenBao")
     world.run(STEPS[:2])
     world.answers["new migration_proof compared"] = {"failed": True}
-    assert "migration_proof failed" in world.run(STEPS[2:])["fault"]
+    assert "migration_proof failed" in world.run(STEPS[2:])["rollback_reason"]
     assert (world.new.filled, world.hosts["new2"]["_hf_data"]["last_index"]) == (["new1"], 50)
     world.assert_back()
 

@@ -120,7 +120,7 @@ def test_the_newest_log_survives(n1, n2, survivor):
     found, (other,) = Recovery(n1=n1, n2=n2).plan(), {"n1", "n2"} - {survivor}
     assert [found[task] for task in TASKS] == [[survivor, other], [survivor], [other], ["n1", "n2"], [other]]
     assert found["survivor"] == {"node_id": survivor, "address": f"{survivor}:8201", "absent": ["n3", "n4", "n5"]}
-    assert found["asked"] == ["https://n1:8200", "https://n2:8200"]
+    assert found["urls_to_call"] == ["https://n1:8200", "https://n2:8200"]
 
 
 def test_a_voter_is_preferred_to_a_non_voter():
@@ -434,7 +434,7 @@ def test_a_started_server_joins_under_the_node_id_that_it_reports():
     run.stop(n2=empty())
     run.hosts["n2"]["_hf_started"] = empty(node_id="generated")
     found = run.verify(voters("n1", "generated"))
-    assert (found["voters"], found["host_of"], found["first"]) == (
+    assert (found["voters"], found["host_of"], found["first_url"]) == (
         ["n1", "generated"],
         {"n1": "n1", "generated": "n2"},
         "https://n1:8200",

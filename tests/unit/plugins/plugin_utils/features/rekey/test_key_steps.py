@@ -63,7 +63,7 @@ class Home:
             "clean",
             "list_controller_files",
             Servers(raft_info={"nodes": []}),
-            {"key_user_urls": URLS, "keeps": False},
+            {"key_user_urls": URLS, "keeps_keys": False},
             **variables,
         )
 
@@ -88,7 +88,7 @@ def test_clean_asks_every_server_that_the_keys_were_made_for(home, owners, needi
     keys = home.add("secrets/init.json")
     home.add("secrets/init.json.lock", text=owners)
     found = home.run("clean", "plan", earlier={"all_hosts": []})  # Without the CA, no server gets the token.
-    assert (found["key_user_urls"], found["keeps"], found["shares_file"]) == (needing, needing == URLS, keys)
+    assert (found["key_user_urls"], found["keeps_keys"], found["shares_file"]) == (needing, needing == URLS, keys)
     servers = Servers(raft_info={"nodes": []})
     home.run("clean", "list_controller_files", servers, found)
     assert [(options["url"], options["token"], options["token_file"]) for _module, options in servers.asked] == [
@@ -99,7 +99,7 @@ def test_clean_asks_every_server_that_the_keys_were_made_for(home, owners, needi
 def test_clean_without_a_key_file_has_nothing_to_keep(home):
     home.add("pki/ca.pem")
     found = home.run("clean", "plan", earlier={"all_hosts": []})
-    assert (found["keeps"], found["shares_file"]) == (False, "")
+    assert (found["keeps_keys"], found["shares_file"]) == (False, "")
 
 
 @pytest.mark.parametrize(("storage_path", "deleted"), [("", ["theirs.json"]), ("/opt/vault/data", [])])
@@ -113,9 +113,9 @@ def test_clean_deletes_only_the_clusters_own_files(home):
     home.add(*own, "shares/ada", "migration/record.json", "secrets/notes", "old-keys/a.keys.json", "snapshots/notes")
     home.add("release-cache/a.tar")
     assert sorted(home.relative(home.clean()["files"])) == sorted([*own, "shares", "migration", "release-cache"])
-    assert home.run("clean", "list_controller_files", earlier={"key_user_urls": URLS, "keeps": False}, check_mode=True)[
-        "files"
-    ]
+    assert home.run(
+        "clean", "list_controller_files", earlier={"key_user_urls": URLS, "keeps_keys": False}, check_mode=True
+    )["files"]
 
 
 @pytest.mark.parametrize(

@@ -179,7 +179,7 @@ def test_a_lost_server_is_not_asked_before_the_standbys_reload():
 @pytest.mark.parametrize("replaces_keys", [True, False])
 def test_an_untested_root_token_is_named_before_the_upload(tmp_path, replaces_keys):
     source = {"snapshot": "", "cluster_id": "1a2b3c4d", "lineage": ""}
-    plan = {"source": source, "restored_file": "/a.snap", "backup": False, "resumed": False, "own_token": False}
+    plan = {"source": source, "restored_file": "/a.snap", "backup": False, "resumed": False, "uses_given_token": False}
     plan.update(other_shares="/old.json", replaces_keys=replaces_keys)
     inputs = run_inputs("restore", holdfast_snapshot_dir=str(tmp_path), holdfast_home=str(tmp_path / "prod"))
     summary = step("restore", "begin_restore")(inputs, Servers(), plan)["summary"]

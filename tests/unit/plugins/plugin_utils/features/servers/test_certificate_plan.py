@@ -81,7 +81,7 @@ class Cluster:
         plan = {
             **inputs.described(),
             **find_step(inputs.playbook, "plan").function(inputs, servers, {}),
-            "closing": inputs.play_hosts,
+            "run_hosts": inputs.play_hosts,
             "before": {"unsealed": list(HOSTS), "leaders": ["n1"]},
         }
         changes = [change for change in inputs.playbook.changes(inputs, plan) if change.warning]

@@ -34,7 +34,7 @@ COMMAND = "rolling_restart.yml --limit n3"
 
 def plan_of(inputs, **entries):
     before = {"unsealed": ["n1", "n2"], "sealed": ["n3"], "seal_type": "shamir"}
-    return {**inputs.described(), "closing": list(HOSTS), "before": before, **entries}
+    return {**inputs.described(), "run_hosts": list(HOSTS), "before": before, **entries}
 
 
 def reporting(rotated_at="", **states):
@@ -55,7 +55,7 @@ def reporting(rotated_at="", **states):
 def test_only_sealed_or_stopped_servers_of_openbao_and_vault_are_checked(playbook, preflight, installed, returning):
     hosts = {host: {"_holdfast_node_seen": {"server": installed}} for host in HOSTS}
     planned = step(playbook, "plan")(run_inputs(playbook, hosts=hosts), Servers(preflight=JUDGED | preflight), {})
-    assert planned["returning"] == returning
+    assert planned["may_lack_data_key"] == returning
 
 
 def test_a_rolling_restart_begins_with_the_stopped_server():
@@ -101,8 +101,8 @@ def test_who_is_restarted_once_more(playbook, variables, state, restarts, obstac
 def test_a_server_that_shows_the_missing_key_restarts_first():
     inputs = run_inputs()
     servers = reporting(n1=PRESENT, n2=UNKNOWN, n3=MISSING)
-    result = step("build", "order_returning")(inputs, servers, plan_of(inputs, returning=list(HOSTS)))
-    assert result["entries"] == {"returning": ["n3", "n2"]}
+    result = step("build", "order_returning")(inputs, servers, plan_of(inputs, may_lack_data_key=list(HOSTS)))
+    assert result["entries"] == {"may_lack_data_key": ["n3", "n2"]}
 
 
 def report_of(playbook, results, variables=(), **entries):
@@ -121,7 +121,7 @@ def report_of(playbook, results, variables=(), **entries):
     ],
 )
 def test_the_report_has_the_restart_or_its_command(result, first_line, warning):
-    line, *warnings = report_of("rolling_restart", {"n3": {"_hf_data_key": result}}, returning=["n3"])
+    line, *warnings = report_of("rolling_restart", {"n3": {"_hf_data_key": result}}, may_lack_data_key=["n3"])
     assert line == first_line
     assert [warning in text and text.endswith(COMMAND) for text in warnings] == ([True] if warning else [])
 
@@ -129,7 +129,7 @@ def test_the_report_has_the_restart_or_its_command(result, first_line, warning):
 def test_a_server_in_doubt_that_cannot_restart_gets_the_time_of_the_rotation():
     inputs = run_inputs("build", result={"host": "n3"}, holdfast_leave_sealed=True)
     result = step("build", "check_data_key")(inputs, reporting(ROTATED_AT, n3=UNKNOWN), plan_of(inputs))
-    _changes, note = report_of("rolling_restart", {"n3": {"_hf_data_key": result}}, returning=["n3"])
+    _changes, note = report_of("rolling_restart", {"n3": {"_hf_data_key": result}}, may_lack_data_key=["n3"])
     assert note.startswith(f"the data key was last replaced at {ROTATED_AT}. n3: ")
 
 

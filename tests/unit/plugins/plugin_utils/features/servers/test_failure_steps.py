@@ -68,7 +68,7 @@ def test_a_restart_that_waits_for_the_key_holders_names_them(has_key_holders, is
 
 
 RUNNING = {"_hf_host": {"pid": 7, "has_data": True}}
-EARLIER = {"source": {}, "has_token": True, "own_token": True}
+EARLIER = {"source": {}, "has_token": True, "uses_given_token": True}
 
 
 def repair(n3=None, **result):
@@ -83,13 +83,13 @@ def repair(n3=None, **result):
 
 def test_only_a_follower_without_the_snapshot_is_emptied():
     found = repair(restart=[URLS[1]], rejoin=[URLS[2]])
-    assert [found[key] for key in ("rejoining", "reopened", "emptied", "joining")] == [
+    assert [found[key] for key in ("rejoining", "restarting_with_data", "emptied", "joining")] == [
         ["n2", "n3"],
         ["n2"],
         ["n3"],
         ["n3"],
     ]
-    assert (found["leaving"], found["voters"], found["first"], found["own_token"]) == (
+    assert (found["leaving"], found["voters"], found["first_url"], found["uses_given_token"]) == (
         ["generated"],
         ["generated"],
         URLS[0],

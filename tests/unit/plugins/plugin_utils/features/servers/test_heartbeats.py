@@ -97,7 +97,7 @@ def test_a_failed_request_is_not_checked(monkeypatch):
         {"host": managed("2.7.0"), "preflight": {"versions": [NEW]}},
         {"preflight": {"product": "Vault"}},
         {"preflight": {"roles": {"n1": "voter"}}},
-        {"preflight": {"restarting": [], "waiting": ALL}},
+        {"preflight": {"restarting": [], "postponed_restarts": ALL}},
         {"playbook": "rolling_restart", "holdfast_reboot": True},
         {"autopilot": OFF, "preflight": {**JOINING, "versions": [OLD, NEW]}, "leader": NEW},
         {"autopilot": OFF, "preflight": WITH_LEARNER, "limit": ALL[:3]},

@@ -82,7 +82,13 @@ class Cluster:
         self.mount["running_plugin_version"] = max(declared) if pinned == "latest" else pinned
 
     def plan(self):
-        preflight = {"initialized": True, "waiting": [], "token": True, "has_leader": True, "versions": [self.version]}
+        preflight = {
+            "initialized": True,
+            "postponed_restarts": [],
+            "token": True,
+            "has_leader": True,
+            "versions": [self.version],
+        }
         return {"restarting": HOSTS, **plugin_change.plan_change(self.inputs, _call, preflight, [], HOSTS)}
 
 

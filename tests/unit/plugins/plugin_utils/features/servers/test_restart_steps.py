@@ -33,7 +33,7 @@ def test_which_server_hands_over(seen, restarting, last, undoable):
     hosts = {f"n{number}": {"_holdfast_node_seen": one} for number, one in enumerate(seen, 1)}
     assert restarts.hand_over(run_inputs(hosts=hosts), restarting.split()) == {
         "handing_over": last.split(),
-        "undoable": undoable.split(),
+        "rollback_candidates": undoable.split(),
     }
     assert not restarts.hand_over(run_inputs(hosts=hosts, check_mode=True), restarting.split())["handing_over"]
 
@@ -93,10 +93,12 @@ def test_when_the_change_is_undone(playbook, failure, info, undoing):
 
     def run():
         inputs = run_inputs(playbook, hosts=hosts, result=failure)
-        return step(playbook, "plan_rollback")(inputs, Servers(raft_info={**SERVING, **info}), {"undoable": ["n2"]})
+        return step(playbook, "plan_rollback")(
+            inputs, Servers(raft_info={**SERVING, **info}), {"rollback_candidates": ["n2"]}
+        )
 
     if undoing is None:
         with pytest.raises(RaftError, match=f"^{failure['msg']}$"):
             run()
     else:
-        assert run()["undoing"] == undoing
+        assert run()["rolling_back"] == undoing

@@ -52,7 +52,7 @@ def inspected(**facts):
 def build(preflight, cluster=None, playbook="build", hosts=None, **variables):
     evidence = clusters.evidence(**(cluster or {}))
     info = {"nodes": [node.as_dict() for node in evidence.nodes], "observed": dataclasses.asdict(evidence.observed)}
-    servers = Servers(preflight={**JUDGED, "asked": list(clusters.URL.values()), **preflight}, raft_info=info)
+    servers = Servers(preflight={**JUDGED, "urls_to_call": list(clusters.URL.values()), **preflight}, raft_info=info)
     return step(playbook, "plan")(run_inputs(playbook, hosts=hosts or sites(), **variables), servers, {})
 
 
@@ -80,7 +80,7 @@ def test_a_zone_may_be_a_number():
 
 
 def test_a_new_cluster_begins_in_the_active_zone():
-    assert build({"initialized": False})["first"] == clusters.URL["n2"]
+    assert build({"initialized": False})["first_url"] == clusters.URL["n2"]
 
 
 @pytest.mark.parametrize("variables", [CONFIRMED, {"check_mode": True}])
@@ -194,7 +194,7 @@ def test_a_restore_finishes_and_warns_if_the_check_for_a_second_leader_fails():
 def test_shrink_removes_only_the_old_side():
     servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n2", "n3"))
     result = step("shrink", "plan")(run_inputs("shrink", holdfast_remove="n1"), servers, {})
-    assert (result["asked"], result["leaving"], result["wiped"]) == (["https://n2:8200"], [], ["n1"])
+    assert (result["urls_to_call"], result["leaving"], result["wiped"]) == (["https://n2:8200"], [], ["n1"])
 
     servers = Servers(statuses=leading("n1", "n2"), raft_info=members("n1", "n2", "n3"))
     with pytest.raises(RaftError, match="two leaders"):

@@ -84,7 +84,7 @@ def test_every_playbook_saves_a_new_file_first(playbook):
     "arguments",
     [
         {"playbook": "upgrade"},
-        {"preflight": {"restarting": [], "waiting": ALL}},
+        {"preflight": {"restarting": [], "postponed_restarts": ALL}},
         {"hosts": dict.fromkeys(ALL, host(version=OLD))},
     ],
     ids=["saved already", "postponed", "same version"],
@@ -118,7 +118,7 @@ def test_the_retention_spares_the_snapshot(tmp_path):
     routine = [f"{stem}-2020010{day}T000000Z.snap" for day in (1, 2)]
     for path in routine:
         pathlib.Path(path).touch()
-    earlier = {"older": {"stem": stem, "ending": "snap", "keep": 1}}
+    earlier = {"retention": {"stem": stem, "ending": "snap", "keep": 1}}
     assert step("snapshot", "report_snapshot")(run_inputs("snapshot"), None, earlier)["surplus"] == routine[:1]
 
 

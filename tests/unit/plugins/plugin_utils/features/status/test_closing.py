@@ -31,12 +31,15 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 NAMES = ["n1", "n2", "n3"]
 CHANGED = {"changed": True}
 NO_WORK = {
-    **{key: [] for key in ("installing", "unsettled", "waiting", "connecting", "leaving", "wiped", "pruning")},
+    **{
+        key: []
+        for key in ("installing", "forming_cluster", "postponed_restarts", "connecting", "leaving", "wiped", "pruning")
+    },
     "new_members": [],
     "initialized": True,
     "switchover": "",
     "rotating": [],
-    "asked": list(URL.values()),
+    "urls_to_call": list(URL.values()),
 }
 
 
@@ -61,7 +64,7 @@ RENEWS = {"planned": {"installing": NAMES}, "registered": {"_holdfast_node_seen"
 STARTED = {"_holdfast_node_seen": {"storage": "raft", "done": ["start"]}}
 UPDATED = {"_holdfast_node_seen": {"storage": "raft", "done": ["file /etc/holdfast.hcl", "reload"]}}
 INSTALLED = {"_holdfast_node_seen": {"storage": "", "done": ["file /etc/holdfast.hcl", "start"]}}
-GROWS = {"installing": ["n3"], "unsettled": ["n3"], "new_members": ["n3"]}
+GROWS = {"installing": ["n3"], "forming_cluster": ["n3"], "new_members": ["n3"]}
 RECOVERS = {"planned": {"starting": ["n1", "n2"], "survivor": {"node_id": "n1"}}}
 UNUSED_DATABASE = {"planned": {"restored_file": "dump"}, "registered": {"_hf_outcome": {"unused_database": True}}}
 
@@ -179,10 +182,10 @@ def test_a_run_fails_after_the_wait(playbook, before, after, options, error, pau
 
 
 SERVES = "cluster prod is in service, leader: n1"
-SUMMARY = {"made": float("inf"), "summary": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
+SUMMARY = {"made_at": float("inf"), "summary": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
 SHOWN = SUMMARY["summary"].splitlines()
 ADOPTS = {"adoption": "adopt", "restarting": NAMES}
-MOVED = {"was_finished": True, "moved": NAMES}
+MOVED = {"was_finished": True, "migrated_hosts": NAMES}
 FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.fetched"}}
 
 
@@ -218,7 +221,7 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
         (
             "build",
             N3_DEAD,
-            {"planned": {"installing": ["n3"], "unsettled": NAMES}, "registered": {**STARTED, **unsealed("n3")}},
+            {"planned": {"installing": ["n3"], "forming_cluster": NAMES}, "registered": {**STARTED, **unsealed("n3")}},
             ["started n3", "unsealed n3", SERVES],
         ),
         (
@@ -249,13 +252,13 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
         (
             "build",
             HEALTHY,
-            {"planned": {"unsettled": NAMES}, "registered": {"_hf_votes": {**CHANGED, "steps": ["wait n3"]}}},
+            {"planned": {"forming_cluster": NAMES}, "registered": {"_hf_votes": {**CHANGED, "steps": ["wait n3"]}}},
             ["waited until n3 had a vote", SERVES],
         ),
         (
             "build",
             HEALTHY,
-            {"planned": {"unsettled": NAMES}, "registered": {"_hf_votes": CHANGED}},
+            {"planned": {"forming_cluster": NAMES}, "registered": {"_hf_votes": CHANGED}},
             ["changed the members' roles", SERVES],
         ),
         (
@@ -292,7 +295,7 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
         (
             "build",
             HEALTHY,
-            {"registered": {"_hf_votes": CHANGED, "_hf_summary": {**SUMMARY, "made": 1}, **unsealed("n1")}},
+            {"registered": {"_hf_votes": CHANGED, "_hf_summary": {**SUMMARY, "made_at": 1}, **unsealed("n1")}},
             ["nothing changed", SERVES],
         ),
         (
@@ -335,7 +338,7 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
         (
             "adopt",
             HEALTHY,
-            {"planned": {"adoption": "undo", "restarting": ["n1", "n2"], "returned": ["n1", "n2"]}},
+            {"planned": {"adoption": "undo", "restarting": ["n1", "n2"], "restoring_units": ["n1", "n2"]}},
             [
                 "restored the old unit of n1, n2",
                 "added after the adoption, and still managed: n3",
@@ -430,7 +433,7 @@ def test_an_election_may_end_during_the_wait():
 
 def test_the_wait_of_the_summary_is_not_repeated(pauses):
     with pytest.raises(RaftError):
-        check("shrink", HEALTHY, NO_ELECTION, planned={"made": 1}, registered={"_hf_summary": {"timed_out_at": 2}})
+        check("shrink", HEALTHY, NO_ELECTION, planned={"made_at": 1}, registered={"_hf_summary": {"timed_out_at": 2}})
     assert len(pauses) == 1
 
 
@@ -505,7 +508,7 @@ def test_runs_that_end_the_warning_of_an_unfinished_restore(tmp_path, playbook, 
     [(unsealed("n2", "n3"), False, "unsealed n1, n2, n3"), ({}, True, "would have unsealed n1, n2, n3")],
 )
 def test_build_counts_the_first_server_among_the_unsealed(registered, check_mode, line):
-    work = {"unsettled": NAMES, "first": URL["n1"]}
+    work = {"forming_cluster": NAMES, "first_url": URL["n1"]}
     run, planned = begin("build", ALL_SEALED, work, {"_hf_bootstrap": CHANGED, **registered}, check_mode=check_mode)
     assert run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))["summary"][0] == line
 

@@ -62,7 +62,7 @@ def test_whether_a_migration_has_ended(before, registered, after, has_ended):
 
 def report(playbook, summary, registered, restarting=tuple(NAMES), **variables):
     """Return the lines about the seal and the snapshot job, and the next steps."""
-    registered = {"_hf_summary": {"made": float("inf"), **summary}, **registered}
+    registered = {"_hf_summary": {"made_at": float("inf"), **summary}, **registered}
     inputs, plan = begin(playbook, HEALTHY, {"restarting": list(restarting)}, registered, **variables)
     run_changes = changes.of_run(inputs, plan)
     lines = [line for line in changes.describe(inputs, run_changes) if "seal" in line or "job" in line]

@@ -135,7 +135,7 @@ def test_keys_and_a_snapshot_that_were_not_tried_are_listed(lab, cluster, tmp_pa
 
 def closing_report(lab, home, summary):
     run, module = controller(lab, home, "restore", {"_hf_summary": summary})
-    plan = {**run.described(), **closing.plan_check(run, {}), "made": 0}
+    plan = {**run.described(), **closing.plan_check(run, {}), "made_at": 0}
     return "\n".join(closing.check_result(run, module, plan)["summary"])
 
 

@@ -65,7 +65,7 @@ class Run:
         self.servers = Servers(raft_info=self.info)
         before = {"leaders": ["n1"], "sealed": []}
         self.plan = {**self.inputs.described(), "before": before, "restarting": list(restarting)}
-        self.plan.update(closing=list(hosts), leaving=[], wiped=[], pruning=[])
+        self.plan.update(run_hosts=list(hosts), leaving=[], wiped=[], pruning=[])
         self.plan["removes_leader"] = playbook == "shrink"
 
     def prepare(self):
@@ -372,7 +372,7 @@ def test_the_closing_report_adds_the_hosts_trials_without_reading_the_cluster_ag
 @pytest.mark.parametrize(("observed", "is_tried"), [(FILE, False), (SOCKET, True), (PLUGIN, True)])
 def test_an_unchanged_run_tries_only_what_it_does_not_install(observed, is_tried):
     run = Run("rolling_restart", observed, {}, restarting=[])
-    run.plan.update(settled=True, info=run.info)
+    run.plan.update(nothing_due=True, info=run.info)
     assert bool(run.show()["successor_hosts"]) == is_tried
 
 
