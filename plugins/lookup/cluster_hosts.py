@@ -87,7 +87,7 @@ def outdated(version: str, needed: str) -> str:
         f"this is ansible-core {version}, and the collection holdfast.raft needs {'.'.join(map(str, oldest))} or "
         "later, so nothing was done: install a newer one beside it, and run the same command with "
         f"{SUGGESTED_VENV}/bin/ansible-playbook. To install it, with Python 3.11 or later: python3 -m venv "
-        f"{SUGGESTED_VENV} && {SUGGESTED_VENV}/bin/pip install ansible-core requests 'cryptography<51'"
+        f"{SUGGESTED_VENV} && {SUGGESTED_VENV}/bin/pip install ansible-core requests cryptography"
     )
 
 
