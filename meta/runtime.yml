@@ -10,7 +10,6 @@ action_groups:
     - migration_canaries
     - migration_check
     - migration_proof
-    - mount_info
     - raft_autopilot
     - raft_bootstrap
     - raft_dump
@@ -27,9 +26,7 @@ action_groups:
     - raft_unseal
     - raft_upgrade
     - snapshot_token
-    - standby_reload
     - upgrade_rules
-    - version_check
 plugin_routing:
   modules:
     acl_policy:
@@ -45,8 +42,6 @@ plugin_routing:
     migration_check:
       action_plugin: holdfast.raft.api_action
     migration_proof:
-      action_plugin: holdfast.raft.api_action
-    mount_info:
       action_plugin: holdfast.raft.api_action
     raft_autopilot:
       action_plugin: holdfast.raft.api_action
@@ -80,9 +75,5 @@ plugin_routing:
       action_plugin: holdfast.raft.api_action
     snapshot_token:
       action_plugin: holdfast.raft.api_action
-    standby_reload:
-      action_plugin: holdfast.raft.api_action
     upgrade_rules:
-      action_plugin: holdfast.raft.api_action
-    version_check:
       action_plugin: holdfast.raft.api_action

@@ -10,10 +10,8 @@
   vars_files: [../vars/plan.yml]
   tasks:
     - name: Seal and unseal the standbys, one at a time
-      holdfast.raft.standby_reload:
-        listed: "{{ _hf_restored.standby_obstacles | default(omit) }}"
-        seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
-        wait_timeout: "{{ _hf_wait_timeout }}"
+      holdfast.raft.cluster_plan:
+        step: reseal_standbys
       register: _hf_standbys
       run_once: true
       when: not holdfast_plan.restarts_all
@@ -55,9 +53,10 @@
             wait_timeout: "{{ _hf_wait_timeout }}"
 
         - name: Wait until the standby serves again
-          holdfast.raft.standby_reload:
-            restarted: "{{ _hf_member.url }}"
-            wait_timeout: "{{ _hf_wait_timeout }}"
+          holdfast.raft.cluster_plan:
+            step: wait_for_standby
+            result:
+              url: "{{ _hf_member.url }}"
           when: not holdfast_plan.restarts_all or inventory_hostname == holdfast_plan.restarting_standbys[-1]
       rescue:
         - name: Fail with the errors in the logs

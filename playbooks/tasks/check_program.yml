@@ -9,7 +9,8 @@
   become: "{{ _hf_become }}"
 
 - name: List the mounts that the new program must serve
-  holdfast.raft.mount_info:
+  holdfast.raft.cluster_plan:
+    step: list_program_mounts
   register: _hf_mounts
   throttle: 1  # A command that supplies the token may ask its user.
   when: _hf_program.replaced and inventory_hostname in holdfast_plan.checking_programs
@@ -22,9 +23,8 @@
   when: _hf_program.replaced and inventory_hostname in holdfast_plan.checking_programs
 
 - name: Find the policies and roles that the new program treats differently
-  holdfast.raft.version_check:
-    version: "{{ _hf_program.version }}"
-    overridden: "{{ holdfast_plan.accepts_differences }}"
-    accepts_possible: "{{ 'possible_differences' in holdfast_plan.overrides }}"
+  holdfast.raft.cluster_plan:
+    step: check_program_differences
+    result: "{{ _hf_program }}"
   throttle: 1
   when: _hf_program.version | length > 0

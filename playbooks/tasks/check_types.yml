@@ -2,8 +2,8 @@
 ---
 # Refuses a version that lacks the type of a mount or of the seal. It installs nothing, and also runs in check mode.
 - name: List the mounts that the new version must serve
-  holdfast.raft.mount_info:
-    optional: "{{ holdfast_plan.mounts_optional }}"
+  holdfast.raft.cluster_plan:
+    step: list_mounts
   register: _hf_mounts
   run_once: true
 

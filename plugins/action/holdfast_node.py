@@ -7,11 +7,13 @@
 from __future__ import annotations
 
 import copy
+import typing as t
 
 from ..module_utils._base import masking
 from ..module_utils._base.errors import RaftError
+from ..module_utils._cluster.module_base import Caller
 from ..modules.holdfast_node import SPEC
-from ..plugin_utils._actions.controller import Action, Values, is_controller, run_module, use_controller
+from ..plugin_utils._actions.controller import Action, Values, is_controller, run_for_step, use_controller
 from ..plugin_utils._actions.lost_host import advises_on_lost_host
 from ..plugin_utils._actions.packages import check_offered, install_package, package_offered
 from ..plugin_utils._actions.proxy.action import serving_routes
@@ -52,11 +54,11 @@ class ActionModule(Action):
     def execute(self, arguments: Values) -> Values:
         return dict(self._execute_module(MODULE, arguments, task_vars=self._task_vars))
 
-    def ask_cluster(self, module: str, arguments: Values) -> Values:
+    def ask_cluster(self, function: t.Callable[[Caller], t.Any], options: Values) -> t.Any:
         action = copy.copy(self)  # This action keeps its connection to the host.
         with serving_routes(self, self._task_vars):
             values = use_controller(action, self._task_vars)
-            return run_module(action, values, module, tolerate=True, **arguments)
+            return run_for_step(action, values, function, **options)
 
     def offers(self, package: str) -> bool:
         return bool(package_offered(self, package))

@@ -20,7 +20,7 @@ extends_documentation_fragment:
 options:
   mounts:
     description:
-      - The result of M(holdfast.raft.mount_info). An empty server of a replaced program must be able to mount each.
+      - The cluster's mounts with their plugins. An empty server of a replaced program must be able to mount each.
       - Without this option, the module only returns RV(replaced).
     type: list
     elements: dict

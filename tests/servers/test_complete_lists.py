@@ -13,8 +13,10 @@ from framework.configurations import apply, entry
 from framework.products import IS_VAULT
 from framework.single_server import HOLDFAST, SingleServer
 
-from ansible_collections.holdfast.raft.plugins.modules import config_export, mount_info, raft_info
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import version_checks
+from ansible_collections.holdfast.raft.plugins.modules import config_export, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 
 server = configurations.server
 
@@ -151,7 +153,7 @@ def test_status_and_the_check_of_mounts_notice_a_full_page_without_reading_polic
     token = token_with(openbao, status=STATUS, short=limited("sys/namespaces", PAGES))
     assert "sys/namespaces cannot be listed completely" in failed_probes(openbao, token)
     with pytest.raises(ModuleFailed, match="pagination_limit"):
-        run_module(mount_info.main, openbao.options(token=token))
+        run_module(StepFunction(version_checks.read_mounts), openbao.options(token=token))
 
 
 def test_status_notices_a_filter_that_leaves_no_login_crl(limiting):

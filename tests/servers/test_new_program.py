@@ -8,8 +8,8 @@ import os
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.mounts import Mount, MountSurvey
 from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import types
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import Mount, MountSurvey
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.plugins import PluginSetup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._http.host_client import Api

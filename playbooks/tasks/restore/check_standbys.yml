@@ -2,11 +2,8 @@
 ---
 # Warns before the upload if steps/reload_standbys.yml could not make every standby load the restored data.
 - name: Find the standbys that cannot be resealed
-  holdfast.raft.standby_reload:
-    token: "{{ holdfast_api.token or omit }}"
-    token_file: "{{ holdfast_plan.restore_token.token_file }}"
-    token_command: "{{ holdfast_plan.restore_token.token_command }}"
-    seal_key_file: "{{ holdfast_plan.stored_seal_key or omit }}"
+  holdfast.raft.cluster_plan:
+    step: preview_reseal
   register: _hf_standbys
   check_mode: true
   changed_when: false

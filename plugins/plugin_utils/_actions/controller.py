@@ -48,7 +48,6 @@ API_OPTIONS: dict[Target, tuple[str, ...]] = {
     "raft_keys_info": (*CONNECTION_OPTIONS, *SHARES),
     "raft_rekey": (*CONNECTION_OPTIONS, *SHARES),
     "raft_unseal": ("url", "ca_cert", *SHARES),
-    "standby_reload": (*CONNECTION_OPTIONS, *SHARES),
 }
 
 

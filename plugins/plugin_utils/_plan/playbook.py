@@ -70,6 +70,7 @@ class Step(t.Generic[InputsT]):
 
     function: t.Callable[[InputsT, RunModule, FeaturePlan], t.Mapping[str, t.Any]]
     stage: Stage | None = None
+    explains_errors: bool = True  # The playbook's `explain_error` adds to its errors.
 
 
 @dataclasses.dataclass(frozen=True)

@@ -79,7 +79,7 @@ def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan:
     try:
         return dict(step.function(inputs, run_module, plan))
     except RaftError as exc:
-        explain = inputs.playbook.explain_error
+        explain = inputs.playbook.explain_error if step.explains_errors else None
         if not explain or step.stage in (Stage.READ, Stage.PLAN) or symptoms.EXPLAINED in exc.symptoms:
             raise
         raise RaftError(explain(inputs, plan, str(exc)), symptoms.EXPLAINED) from exc

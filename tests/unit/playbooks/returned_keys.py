@@ -27,6 +27,8 @@ def returned_keys(function) -> frozenset[str]:
         elif isinstance(value, ast.Name) and value.id not in followed_names:
             followed_names.add(value.id)
             pending += _assigned_values(value.id, nodes)
+            if inspect.isfunction(argument := function.__globals__.get(value.id)):  # `run_module` returns its result.
+                keys |= returned_keys(argument)
         elif isinstance(value, ast.Call):
             pending += value.args  # It may return an argument, as `dict` and `cast` do.
             callee = _resolve(value.func, function)

@@ -249,7 +249,7 @@ ORDERS = [
     ("steps/rejoin", "raft_data stopped; raft_data moved; raft_data started; raft_unseal; raft_peer absent; join.yml"),
     (
         "steps/reload_standbys",
-        "standby_reload; raft_host_info; plan_standby_restarts; raft_data restarted; raft_unseal; standby_reload",
+        "reseal_standbys; raft_host_info; plan_standby_restarts; raft_data restarted; raft_unseal; wait_for_standby",
     ),
     (
         "steps/roll_back",
@@ -262,7 +262,7 @@ ORDERS = [
     ),
     ("steps/stop_and_start", "raft_data stopped; raft_data started"),
     ("tasks/before_host", "check_program.yml; yield.yml"),
-    ("tasks/check_types", "mount_info; holdfast_node planned"),
+    ("tasks/check_types", "list_mounts; holdfast_node planned"),
     ("tasks/fail", "find_logs; raft_host_info; fail"),
     ("tasks/gate", "raft_gate dispensable; raw; contended_lock.yml"),
     ("tasks/hand_over", "yield.yml; check_mounts; plan_rollback; meta end_play"),
@@ -275,7 +275,7 @@ ORDERS = [
         "set_fact _hf_backup_id; holdfast_node restarted; serve.yml; set_fact _hf_reason; holdfast_node previous; "
         "locate_rolled_back; serve.yml; fail.yml",
     ),
-    ("tasks/restore/check_standbys", "standby_reload; raft_host_info; warn_of_standbys"),
+    ("tasks/restore/check_standbys", "preview_reseal preview; raft_host_info; warn_of_standbys"),
     ("tasks/restore/plan_repair", "raft_host_info; plan_repair"),
     ("tasks/restore/replace_keys", "on_controller write; on_controller write; on_controller copy_key"),
     ("tasks/restore/report", "require_token; show.yml"),
@@ -310,7 +310,7 @@ def restart_events(items, directory, variables):
             events = ["hook"]
         elif name == "raft_gate":
             events = [options["state"]]
-        elif name == "standby_reload":
+        elif does(entry, "wait_for_standby"):
             events = ["serving"]
         elif does(entry, "check_successors"):
             events = ["refusal" if evaluate(options.get("result", {}).get("is_last"), variables) else "warning"]

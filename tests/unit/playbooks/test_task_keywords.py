@@ -208,20 +208,16 @@ def test_no_rescue_turns_a_failure_into_success():
 # The options that lift a refusal, each with the override, variable or key of the plan that may set it.
 DANGEROUS = re.compile(r"force|take_over|convert|partial|overridden|optional|rebuilt|(allow|accepts|ignore)_\w+")
 CONSENTS = {
-    "accepts_possible": "possible_differences",
     "allow_damage": "damaged_files",
     "allow_ephemeral": "holdfast_allow_ephemeral",
     "allow_newer_token": "allows_newer_token",
     "allow_unmount": "holdfast_confirm",
     "convert": "holdfast_convert",
     "ignore_quorum": "holdfast_recover_despite_quorum",
-    "overridden": "accepts_differences",
     "partial": "holdfast_partial",
     "rebuilt": "rebuilt",
     "take_over": "holdfast_take_over",
     "holdfast_pki allow_ephemeral": "holdfast_pki_allow_ephemeral",
-    "mount_info optional": "mounts_optional",
-    "version_check optional": "differences_optional",
     "raft_dump force restored": "allows_newer_token",
     "raft_dump force": "overwrite_file",
     "raft_peer force": "unhealthy_voters",

@@ -47,13 +47,14 @@ def named(target, options):
 class StepFunction:
     """A function that `run_module` accepts in place of a module's `main`."""
 
-    def __init__(self, function):
+    def __init__(self, function, **defaults):
         self.function = function
+        self.defaults = defaults
         self.main = self
         self.__module__ = function.__name__
 
     def run(self, params, check):
-        options = dict(params)
+        options = {**self.defaults, **params}
         names = list(inspect.signature(self.function).parameters)[1:]
         arguments = {name: options.pop(name) for name in names if name in options}
         if "request" in names:

@@ -14,9 +14,9 @@ from unittest import mock
 import pytest
 from framework import ROOT
 
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import version_checks
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.preflight import preflight
 from ansible_collections.holdfast.raft.plugins.modules import (
-    mount_info,
     raft_gate,
     raft_info,
     raft_join,
@@ -116,7 +116,7 @@ class Work:
         self.diagnose_openbao(read_metrics=False)
 
     def upgrade(self) -> None:
-        self.run(mount_info)
+        self.run(StepFunction(version_checks.read_mounts))
         self.run(raft_upgrade)
 
     def certificates(self) -> None:

@@ -23,8 +23,8 @@ from ..._host.node.instance import Instance
 from ..._host.node.lifecycle import Node
 from ..._host.node.wanted import Wanted
 from ..._host.service.managers import Start
+from ..servers.mounts import Mount
 from . import types
-from .mounts import Mount
 
 
 def check_new_version(node: Node, mounts: t.Sequence[t.Mapping[str, str]]) -> None:

@@ -25,8 +25,8 @@ from ..._cluster.plugin_mounts import LATEST
 from ..._host.configuration.plugins import PluginSetup
 from ..._host.configuration.settings import Settings
 from ..._http.host_client import Api
+from ..servers.mounts import Mount
 from . import empty_server
-from .mounts import Mount
 
 SEAL_PACKAGE = re.compile(rb"go-kms-wrapping/(?:wrappers|v2)/([a-z0-9]+)")
 MAX_PATHS = 10  # For each type in a message.

@@ -15,8 +15,8 @@ from ..._base.products import OPENBAO, VAULT
 from ..._host.configuration.plugins import PluginSetup
 from ..._host.installation.identification import ask_version
 from ..._host.location import Installation
+from ..servers.mounts import Mount
 from . import types
-from .mounts import Mount
 
 PROGRAMS = (OPENBAO.program, VAULT.program)
 

@@ -82,7 +82,7 @@ SPEC = {
     # - tls, ca: whether these files will exist. A dry run may not be able to read them yet.
     # - looks: the run only inspects the host, so no new server can conflict with other software.
     # - gets_python: in a dry run, the real run would install a Python first.
-    # - mounts: the result of mount_info. With it, the wanted version must have their types and that of the seal.
+    # - mounts: the cluster's mounts. With it, the wanted version must have their types and that of the seal.
     # - asks_for_mounts: return only `needs_mounts` instead of starting another version without that check.
     # - adoption: `adopt`, `undo` or empty. The release has no digest if the host's own program is to be copied.
     # - plugins: the fields of each Plugin. plugin_digests, plugin_paths: by the name of its file, its verified SHA-256

@@ -11,6 +11,9 @@ from ..._plan.run_inputs import RunInputs
 from . import standbys
 
 STEPS: dict[str, Step[RunInputs]] = {
+    "preview_reseal": Step(standbys.preview_reseal, explains_errors=False),
+    "reseal_standbys": Step(standbys.reseal_standbys, explains_errors=False),
+    "wait_for_standby": Step(standbys.wait_for_standby, explains_errors=False),
     "warn_of_standbys": Step(standbys.warn_of_standbys),
     "plan_standby_restarts": Step(standbys.plan_standby_restarts, Stage.REVISE),
 }

@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The restarts after a restore: of OpenBao standbys that cannot be resealed, or after a takeover. See decision 65.
+"""The steps that reseal OpenBao's standbys after a restore, or restart them, as after a takeover. See decision 65.
 
-In both steps, `result` is that of the module standby_reload. That does not run if all servers need a restart.
+For the choice of the restarts, `result` is a `Resealing`. It is empty if all servers need a restart.
 """
 
 from __future__ import annotations
@@ -18,16 +18,20 @@ from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.raft.standbys import BEHIND, EFFECT, TAKEOVER, Standbys, describe
 from ....module_utils._cluster.seal.unseal import SHAMIR, takes_shares
 from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
+from ....module_utils._features.restore.resealing import Resealing, reseal, wait_until_serving
 from ....module_utils._features.status import remedies
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ....module_utils._features.status.startup import restart_obstacles
 from ..._plan import command_line
+from ..._plan.changes import result_of
 from ..._plan.modules import RunModule, raft_info
-from ..._plan.plan import ModuleResult, kept
+from ..._plan.plan import ModuleResult, Options, kept
 from ..._plan.run_inputs import RunInputs
 from ..status.evidence import gather
 from . import changes
 from .plan import RestorePlan
+
+PREVIEW_TIMEOUT_S = 120
 
 
 class Restarts(t.NamedTuple):
@@ -54,6 +58,29 @@ def without_lost_servers(inputs: RunInputs, run_module: RunModule) -> RunModule:
     lost_urls = changes.lost_in_restore(inputs)
     urls = [url for url in inputs.api()["url"] if url not in lost_urls]
     return t.cast(RunModule, functools.partial(run_module, url=urls)) if lost_urls and urls else run_module
+
+
+def preview_reseal(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Resealing:
+    """Find the standbys that could be resealed before the upload, with its token. The task runs in check mode."""
+    token = {"token": inputs.variables.text("holdfast_token") or None, **plan["restore_token"]}
+    return run_module(reseal, wait_timeout=PREVIEW_TIMEOUT_S, **token, **_key_options(plan))
+
+
+def reseal_standbys(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Resealing:
+    """Reseal the standbys, once the keys of the restored snapshot are stored."""
+    listed = result_of(inputs, "_hf_restored").get("standby_obstacles")
+    return run_module(functools.partial(reseal, listed=listed), wait_timeout=inputs.wait_timeout, **_key_options(plan))
+
+
+def wait_for_standby(inputs: RunInputs, run_module: RunModule, _plan: RestorePlan) -> ModuleResult:
+    """Wait until a restarted standby serves. `result` has its `url`."""
+    run_module(functools.partial(wait_until_serving, restarted=inputs.result["url"]), wait_timeout=inputs.wait_timeout)
+    return {}
+
+
+def _key_options(plan: RestorePlan) -> Options:
+    shares = {name: plan["api"][name] for name in ("shares_file", "shares_command")}
+    return {**shares, "seal_key_file": plan["stored_seal_key"] or None}
 
 
 def warn_of_standbys(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> ModuleResult:

@@ -130,7 +130,6 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     differing_version: str  # the new version, if it treats some objects differently
     checking_differences: list[str]  # the host that looks for such objects, unless that follows the unsealing
     differences_optional: bool  # whether the run goes on if it has no access to those objects
-    accepts_differences: bool  # whether that check is overridden
     mounts_optional: bool  # whether the run goes on if it has no access to the mounts
     saving_after_unseal: list[str]  # one host, if the cluster must be unsealed for that
 

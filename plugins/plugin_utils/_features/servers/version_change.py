@@ -11,6 +11,7 @@ type of a mount or of the seal, or in which a policy or role would stop working 
 
 from __future__ import annotations
 
+import functools
 import os
 import typing as t
 
@@ -21,6 +22,7 @@ from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.behaviour.model import Server
 from ....module_utils._cluster.contents.version_changes import needs_check
 from ....module_utils._features.servers import data_format
+from ....module_utils._features.servers.version_checks import check_version, read_mounts
 from ..._plan import installed
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
@@ -180,7 +182,6 @@ def _plan_difference_check(
         "checking_differences": [] if after_unseal else change.hosts[:1],
         "differing_version": version,
         "differences_optional": not (has_access or after_unseal),
-        "accepts_differences": overrides.DIFFERENCES.name in inputs.override_names,
     }
 
 
@@ -191,7 +192,6 @@ def plan_program_checks(inputs: RunInputs, hosts: list[str]) -> BuildPlan:
     return {
         "inspecting_programs": hosts if checks_types or not accepts_differences else [],
         "checking_programs": hosts if checks_types else [],
-        "accepts_differences": accepts_differences,
     }
 
 
@@ -205,6 +205,29 @@ def plan_report(inputs: RunInputs, change: VersionChange, running_versions: t.Se
         "new_versions": _versions(change.new_builds),
         "checks_policies": product == HOLDFAST.name and not inputs.check_mode,
     }
+
+
+def list_mounts(_inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
+    """Return the `mounts` that the new version must serve."""
+    return {"mounts": run_module(functools.partial(read_mounts, optional=plan["mounts_optional"]))}
+
+
+def list_program_mounts(_inputs: RunInputs, run_module: RunModule, _plan: BuildPlan) -> ModuleResult:
+    """Return the `mounts` that the replaced program of an unmanaged server must serve."""
+    return {"mounts": run_module(read_mounts)}
+
+
+def check_differences(_inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
+    """Check the policies and roles for the version that the run installs."""
+    check = functools.partial(check_version, version=plan["differing_version"], overridden=plan["overrides"])
+    run_module(functools.partial(check, optional=plan["differences_optional"]))
+    return {}
+
+
+def check_program_differences(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
+    """Check the policies and roles for a replaced program. `result` is that of program_check."""
+    run_module(functools.partial(check_version, version=inputs.result["version"], overridden=plan["overrides"]))
+    return {}
 
 
 def report_rollback_snapshot(inputs: RunInputs, _run_module: RunModule, plan: BuildPlan) -> ModuleResult:

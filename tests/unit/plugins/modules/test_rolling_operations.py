@@ -7,11 +7,14 @@ import math
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.modules import raft_gate, raft_peer, raft_snapshot, standby_reload
+from ansible_collections.holdfast.raft.plugins.module_utils._features.restore import resealing
+from ansible_collections.holdfast.raft.plugins.modules import raft_gate, raft_peer, raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import archive
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
 
 LAG_S = 1.0
+RESEAL = StepFunction(resealing.reseal, wait_timeout=120)
 
 
 def falls_behind(node):
@@ -60,7 +63,7 @@ def intercept(lab, endpoints, handler):
 
 
 @pytest.mark.parametrize("slow_start", [falls_behind, fails_requests, stalls_the_leader])
-@pytest.mark.parametrize("module", [raft_snapshot, standby_reload], ids=["restore", "reload"])
+@pytest.mark.parametrize("module", [raft_snapshot, RESEAL], ids=["restore", "reload"])
 def test_a_standby_is_sealed_only_while_all_servers_serve(lab, tmp_path, module, slow_start):
     cluster = lab.cluster("n1", "n2", "n3")
     cluster.standby_reads = True
@@ -90,7 +93,8 @@ def test_a_standby_is_sealed_only_while_all_servers_serve(lab, tmp_path, module,
 def test_a_restarted_standby_is_awaited(lab, slow_start):
     cluster = lab.cluster("n1", "n2", "n3")
     slow_start(lab.nodes["n2"])
-    run_module(standby_reload.main, lab.params(cluster, restarted=lab.nodes["n2"].url))
+    wait = StepFunction(resealing.wait_until_serving, wait_timeout=120)
+    run_module(wait, lab.params(cluster, restarted=lab.nodes["n2"].url))
     assert out_of_service(lab) == []
 
 

@@ -10,9 +10,13 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import standbys
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot.metadata import SnapshotContents
-from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot, standby_reload
+from ansible_collections.holdfast.raft.plugins.module_utils._features.restore import resealing
+from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_state import Seal, archive
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import StepFunction
+
+RESEAL = StepFunction(resealing.reseal, wait_timeout=120)
 
 
 @pytest.fixture
@@ -149,7 +153,7 @@ def test_standbys_behind_a_load_balancer_are_returned_whatever_their_health(lab,
     assert result["stale_standbys"] == ["n2", "n3"]
     assert "n2, n3 (it cannot be reached" in warnings[-1]
     options = lab.params(cluster, url=urls, shares=cluster.shares, listed=result["standby_obstacles"])
-    assert list(run_module(standby_reload.main, options)["stale"]) == ["n2", "n3"]
+    assert list(run_module(RESEAL, options)["stale"]) == ["n2", "n3"]
 
 
 def test_a_sealed_standby_does_not_hide_one_that_is_out_of_reach(lab, cluster, restore):
@@ -177,7 +181,7 @@ def test_a_restore_goes_on_without_a_failed_standby(lab, cluster, restore, warni
 def test_a_standby_that_stops_during_its_reseal_does_not_keep_the_next_one_stale(lab, cluster, restore):
     listed = restore(reseal_standbys=False)["standby_obstacles"]
     after(lab.nodes["n2"], "unseal", lab.nodes["n2"].stop)
-    result = run_module(standby_reload.main, lab.params(cluster, shares=cluster.shares, listed=listed))
+    result = run_module(RESEAL, lab.params(cluster, shares=cluster.shares, listed=listed))
     assert (result["lost"], result["resealed"]) == ([lab.nodes["n2"].url], [lab.nodes["n3"].url])
 
 
@@ -213,12 +217,12 @@ def test_no_other_standby_is_sealed_after_one_stays_sealed(lab, cluster, restore
 
 def test_a_playbook_reseals_in_a_later_task(lab, cluster, restore, warnings, tmp_path):
     urls = restore(reseal_standbys=False)["stale_standbys"]
-    without_keys = run_module(standby_reload.main, lab.params(cluster, shares_file=str(tmp_path / "missing")))
+    without_keys = run_module(RESEAL, lab.params(cluster, shares_file=str(tmp_path / "missing")))
     assert without_keys["stale"] == dict.fromkeys(urls, without_keys["key_error"])
     assert str(tmp_path / "missing") in without_keys["key_error"]
     options = lab.params(cluster, shares=cluster.shares)
-    assert run_module(standby_reload.main, options, check=True)["resealed"] == stale_urls(lab) == urls != []
-    assert run_module(standby_reload.main, options)["resealed"] == urls
+    assert run_module(RESEAL, options, check=True)["resealed"] == stale_urls(lab) == urls != []
+    assert run_module(RESEAL, options)["resealed"] == urls
     assert stale_urls(lab) == warnings == []
 
 

@@ -6,7 +6,9 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
+import functools
 import hashlib
 import hmac
 import json
@@ -21,6 +23,9 @@ from .....module_utils._base.address import url
 from .....module_utils._base.errors import NothingChanged, RaftError
 from .....module_utils._base.products import HOLDFAST
 from .....module_utils._base.reading import file_digest
+from .....module_utils._cluster.module_base import Caller
+from .....module_utils._features.servers.version_checks import check_version, read_mounts
+from .....module_utils._features.status.reading import read_statuses
 from .....module_utils._host.configuration import rendering
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from .....module_utils._host.installation.release import Release
@@ -49,6 +54,7 @@ from .node_package import HostPackage
 from .node_secrets import certificate_period, check_certificate, read_pem, seal_with_keys
 from .validation import scheme_error
 
+T = t.TypeVar("T")
 TLS = ("tls_ca", "tls_cert", "tls_key")
 # Options that are used on the controller and not passed to the module.
 CONTROLLER_OPTIONS = (
@@ -77,8 +83,8 @@ class Host(t.Protocol):
     def upload(self, archive: str) -> str:
         """Copy a file to the host, and return its path there."""
 
-    def ask_cluster(self, module: str, arguments: Values) -> Values:
-        """Run a module that calls the API on the controller, and return its result, even if it fails."""
+    def ask_cluster(self, function: t.Callable[[Caller], T], options: Values) -> T:
+        """Call a function on the controller with these connection options. Raise RaftError if it fails."""
 
     def list_installations(self, prefix: str) -> str:
         """Run `installations.command`, and return its output."""
@@ -280,11 +286,14 @@ class NodeTask:
         other_hosts = [host for host in self.task_vars["ansible_play_hosts_all"] if host != own_host]
         host_of = {api_address(host, hostvars[host]): host for host in other_hosts}
         offsets = {own_host: own_offset}
+        nodes = []
         if host_of:
-            arguments = {"url": list(host_of), "nodes_only": True, "timeout": STATUS_TIMEOUT_S, **ANONYMOUS}
-            for node in self.host.ask_cluster("raft_info", arguments).get("nodes", ()):
-                if node["clock_offset"] is not None:
-                    offsets[host_of[node["url"]]] = node["clock_offset"]
+            connection = {"url": list(host_of), "timeout": STATUS_TIMEOUT_S, **ANONYMOUS}
+            with contextlib.suppress(RaftError):  # Then no other server vouches for the certificate.
+                nodes = self.host.ask_cluster(read_statuses, connection)
+        for node in nodes:
+            if node["clock_offset"] is not None:
+                offsets[host_of[node["url"]]] = node["clock_offset"]
         is_overridden = overrides.CONTROLLER_CLOCK.name in overridden_checks(self._run_variables())
         if warning := clocks.check({options["tls_cert_src"] or "certificate": period}, offsets, is_overridden):
             self.warn(warning)
@@ -315,33 +324,23 @@ class NodeTask:
         overridden = overridden_checks(self._run_variables())
         if package["release"]:
             version = Release(*package["release"]).version
-            is_overridden = overrides.DIFFERENCES.name in overridden
-            accepts_possible = overrides.POSSIBLE_DIFFERENCES.name in overridden
-            self._ask_cluster(
-                "version_check", options, version=version, overridden=is_overridden, accepts_possible=accepts_possible
-            )
+            check = functools.partial(check_version, version=version, overridden=overridden, optional=True)
+            self._ask_cluster(check, options)
         if overrides.MOUNT_TYPES.name in overridden:
             self.warn(overrides.MOUNT_TYPES.notice)
             return {}
-        return {"mounts": self._ask_cluster("mount_info", options)["mounts"]}
+        return {"mounts": self._ask_cluster(functools.partial(read_mounts, optional=True), options)}
 
-    def _ask_cluster(self, module: str, options: Values, **module_options: t.Any) -> Values:
-        """Return a module's result for a user's play, which may have no token and no access to the API."""
+    def _ask_cluster(self, function: t.Callable[[Caller], T], options: Values) -> T:
+        """Return a function's result for a user's play, which may have no token and no access to the API."""
         variables = self._run_variables()
         arguments = {
             "url": url(options["api_addr"]),
             "ca_cert": variables.path("holdfast_ca_cert") or options["tls_ca_src"],
             "token": variables.text("holdfast_token"),
             "token_file": variables.path("holdfast_token_file"),
-            "optional": True,
-            **module_options,
         }
-        result = self.host.ask_cluster(module, {name: value for name, value in arguments.items() if value})
-        for note in result.get("notes", ()):
-            self.warn(note)
-        if result.get("failed"):
-            raise RaftError(str(result.get("msg") or f"the module {module} failed"))
-        return result
+        return self.host.ask_cluster(function, {name: value for name, value in arguments.items() if value})
 
     def _variable(self, name: str) -> t.Any:
         return self.templar.template(self.task_vars.get(name))

@@ -3,15 +3,17 @@
 
 from __future__ import annotations
 
+import functools
 import itertools
+from unittest import mock
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.behaviour import patterns, rows
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents import version_changes
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.source import POLICIES, Source, Unreadable
-from ansible_collections.holdfast.raft.plugins.modules import version_check
-from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import version_checks
 
 VAULT = ("Vault", "1.19.0", "2.0.1")
 OPENBAO = ("OpenBao", "2.5.0", "2.6.2")
@@ -275,26 +277,36 @@ VALUES = 'path "kv/a" { capabilities = ["update"] allowed_parameters = { "a" = [
     ("responses", "options", "advised_override"),
     [
         (policy(VALUES), {}, "possible_differences"),
-        (policy(VALUES), {"accepts_possible": False}, "possible_differences"),
-        (policy(VALUES), {"accepts_possible": True}, ""),
-        (policy(VALUES), {"overridden": True}, ""),
-        (policy(VALUES + REPEATED), {"accepts_possible": False}, "version_differences"),
-        (policy(VALUES + REPEATED), {"accepts_possible": True}, "version_differences"),
-        (policy(VALUES + REPEATED), {"overridden": True}, ""),
-        ({**policy(TEMPLATED), **ENTITY}, {"accepts_possible": True}, "version_differences"),
+        (policy(VALUES), {"overridden": ["mount_types"]}, "possible_differences"),
+        (policy(VALUES), {"overridden": ["possible_differences"]}, ""),
+        (policy(VALUES), {"overridden": ["version_differences"]}, ""),
+        (policy(VALUES + REPEATED), {"overridden": ["mount_types"]}, "version_differences"),
+        (policy(VALUES + REPEATED), {"overridden": ["possible_differences"]}, "version_differences"),
+        (policy(VALUES + REPEATED), {"overridden": ["version_differences"]}, ""),
+        ({**policy(TEMPLATED), **ENTITY}, {"overridden": ["possible_differences"]}, "version_differences"),
         ({POLICIES: (403,)}, {}, "possible_differences"),
-        ({POLICIES + "web": (403,), POLICIES: {"keys": ["web"]}}, {"accepts_possible": True}, ""),
-        ({POLICIES: (503,)}, {"accepts_possible": True}, "version_differences"),
+        ({POLICIES + "web": (403,), POLICIES: {"keys": ["web"]}}, {"overridden": ["possible_differences"]}, ""),
+        ({POLICIES: (503,)}, {"overridden": ["possible_differences"]}, "version_differences"),
     ],
 )
 def test_each_override_accepts_its_differences(responses, options, advised_override, monkeypatch):
     server = Server("Vault", "1.19.0", responses)
-    monkeypatch.setattr(version_check, "read", lambda _module: version_changes.examine(server, "2.0.1"))
-    options = {"url": ["https://127.0.0.1:8200"], "version": "2.0.1", **options}
+    monkeypatch.setattr(version_checks, "_find_differences", lambda *_: version_changes.examine(server, "2.0.1"))
+    warnings = []
+    check = functools.partial(version_checks.check_version, mock.Mock(warn=warnings.append), "2.0.1", **options)
     if advised_override:
-        with pytest.raises(ModuleFailed, match=f"set holdfast_override={advised_override}"):
-            run_module(version_check.main, options)
+        with pytest.raises(RaftError, match=f"set holdfast_override={advised_override}"):
+            check()
     else:
-        notes = run_module(version_check.main, options)["notes"]
-        assert "acl/web" in notes[-2]
-        assert "was overridden" in notes[-1]
+        check()
+        assert "acl/web" in warnings[-2]
+        assert "was overridden" in warnings[-1]
+
+
+def test_a_refusal_keeps_the_warnings_of_its_check(monkeypatch):
+    findings = version_changes.Findings([version_changes.Obstacle("a policy is invalid")], ["roles are unread"])
+    monkeypatch.setattr(version_checks, "_find_differences", lambda *_: findings)
+    warnings = []
+    with pytest.raises(RaftError, match="a policy is invalid"):
+        version_checks.check_version(mock.Mock(warn=warnings.append), "2.0.1")
+    assert warnings == ["roles are unread"]

@@ -77,5 +77,5 @@ def test_a_printed_command_repeats_the_proxy_unless_it_has_a_password(monkeypatc
 def test_the_role_reads_the_mounts_through_the_proxy(monkeypatch):
     monkeypatch.setattr(action, "_router", lambda *_arguments: action.Router([], {}, {}, None))
     monkeypatch.setattr(holdfast_node, "use_controller", mock.Mock())
-    monkeypatch.setattr(holdfast_node, "run_module", lambda *_arguments, **_options: {"has_routes": has_routes()})
-    assert holdfast_node.ActionModule.ask_cluster(mock.Mock(), "mount_info", {}) == {"has_routes": True}
+    monkeypatch.setattr(holdfast_node, "run_for_step", lambda *_arguments, **_options: {"has_routes": has_routes()})
+    assert holdfast_node.ActionModule.ask_cluster(mock.Mock(), mock.Mock(), {}) == {"has_routes": True}

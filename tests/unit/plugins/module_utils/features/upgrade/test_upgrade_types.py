@@ -21,13 +21,13 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 )
 from ansible_collections.holdfast.raft.plugins.module_utils._base.managed_plugins import Plugin
 from ansible_collections.holdfast.raft.plugins.module_utils._features.migrate.check import Check
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import version_checks
+from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.mounts import Mount, MountSurvey
 from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade import types, unmanaged
-from ansible_collections.holdfast.raft.plugins.module_utils._features.upgrade.mounts import Mount, MountSurvey
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.plugins import PluginSetup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.settings import Settings
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox import isolation as sandbox
 from ansible_collections.holdfast.raft.plugins.module_utils._host.sandbox.order import Order
-from ansible_collections.holdfast.raft.plugins.modules import mount_info
 
 LDAP = Mount("staff", "auth", "ldap")
 PINNED = LDAP._replace(version="v1.0.0")
@@ -102,10 +102,11 @@ def test_any_other_error_fails_the_survey(path):
 def test_a_mount_in_which_holdfast_will_stop_ignoring_case_is_named(product, mount, is_named, monkeypatch):
     leader = mock.Mock()
     leader.get = lambda path: mock.Mock(data={"ci/": mount} if path == "sys/auth" else {})
-    monkeypatch.setattr(mount_info.module_base, "cluster_of", lambda _module: mock.Mock(leader=lambda: leader))
-    monkeypatch.setattr(mount_info, "Lists", mock.Mock())
-    monkeypatch.setattr(mount_info, "read_node", lambda _leader: mock.Mock(product=product))
-    _mounts, notes = mount_info.read(mock.Mock())
+    monkeypatch.setattr(version_checks, "cluster_of", lambda _module: mock.Mock(leader=lambda: leader))
+    monkeypatch.setattr(version_checks, "Lists", mock.Mock())
+    monkeypatch.setattr(version_checks, "read_node", lambda _leader: mock.Mock(product=product))
+    notes = []
+    version_checks.read_mounts(mock.Mock(warn=notes.append))
     assert ["auth/ci/" in note for note in notes] == ([True] if is_named else [])
 
 

@@ -7,10 +7,17 @@ import dataclasses
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Observation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.restore.standbys import keeps_cluster_keys
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import URLS, Servers, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    URLS,
+    Servers,
+    run_inputs,
+    run_step,
+    step,
+)
 
 RUNNING = {"pid": 7, "has_data": True}
 MASKED = {"kind": "host", "cause": "its unit is masked", "remedy": "", "commands": []}
@@ -114,3 +121,22 @@ def test_servers_that_answer_correctly_get_only_a_warning_if_they_cannot_be_rest
     planned = step("restore", "plan_standby_restarts")(restore, servers_with("transit", product), earlier)
     assert (planned["restarting_standbys"], planned["standby_error"]) == ([], "")
     assert "Restart all servers" in planned["warnings"][0]
+
+
+def test_the_reseal_gets_the_keys_and_the_standbys_of_the_restore():
+    listed = {URLS[1]: ""}
+    restore = run_inputs("restore", hosts={"n1": {"_hf_restored": {"standby_obstacles": listed}}})
+    plan = {**restore.described(), "stored_seal_key": "/seal.key"}
+    servers = Servers(reseal={})
+    step("restore", "reseal_standbys")(restore, servers, plan)
+    ((_name, options),) = servers.asked
+    assert (options["listed"], options["seal_key_file"]) == (listed, "/seal.key")
+    assert options["shares_file"] == restore.paths.keys.shares_file
+
+
+def test_a_standby_that_does_not_return_leaves_the_explanation_to_the_rescue():
+    restore = run_inputs("restore", hosts={"n1": {"_hf_restored": {"changed": True}}}, result={"url": URLS[0]})
+    error = RaftError("it is sealed")
+    with pytest.raises(RaftError) as failure:
+        run_step(restore, "wait_for_standby", restore.described(), Servers(wait_until_serving=error))
+    assert failure.value is error

@@ -227,7 +227,28 @@ def test_a_new_version_is_asked_for_its_types(arguments, first, after_unseal):
 def test_a_new_version_is_checked_for_differences(arguments, hosts, is_optional, is_accepted):
     result = planned(**arguments)
     assert (result["differing_version"], result["checking_differences"]) == ("2.0.1", hosts)
-    assert (result["differences_optional"], result["accepts_differences"]) == (is_optional, is_accepted)
+    inputs = run_inputs(**{name: value for name, value in arguments.items() if name != "preflight"})
+    servers = Servers(check_version=None)
+    step("build", "check_differences")(inputs, servers, {**inputs.described(), **result})
+    ((_name, request),) = servers.asked
+    assert (request["version"], request.get("optional", False)) == ("2.0.1", is_optional)
+    assert ("version_differences" in request["overridden"]) == is_accepted
+
+
+@pytest.mark.parametrize("is_optional", [False, True])
+def test_only_the_plan_makes_the_list_of_mounts_optional(is_optional):
+    servers = Servers(read_mounts=())
+    for name in ("list_mounts", "list_program_mounts"):
+        step("rolling_restart", name)(run_inputs(), servers, {"mounts_optional": is_optional})
+    assert [request.get("optional", False) for _name, request in servers.asked] == [is_optional, False]
+
+
+@pytest.mark.parametrize("overrides", [[], ["possible_differences"]])
+def test_the_check_of_a_replaced_program_is_never_optional(overrides):
+    servers = Servers(check_version=None)
+    plan = {"overrides": overrides, "differences_optional": True}
+    step("rolling_restart", "check_program_differences")(run_inputs(result={"version": "2.0.1"}), servers, plan)
+    assert servers.asked == [("check_version", {"version": "2.0.1", "overridden": overrides})]
 
 
 def test_a_version_that_is_newer_than_the_table_is_checked():

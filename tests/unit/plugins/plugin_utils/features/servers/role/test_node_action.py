@@ -24,6 +24,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.ro
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_playbook
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
 HOLDFAST = Package("holdfast.tar", "0.4.0", [])
@@ -236,7 +237,7 @@ def test_only_check_mode_predicts_a_start(monkeypatch, has_data, empty):
 def test_a_new_version_gets_the_mounts_and_the_archive_for_its_check(check_mode):
     task = new_task(check_mode=check_mode)
     task.host.execute.side_effect = [{"needs_mounts": True}, NEEDS_ARCHIVE, {}]
-    task.host.ask_cluster.return_value = {"mounts": [{"name": "ldap"}], "notes": []}
+    task.host.ask_cluster.return_value = [{"name": "ldap"}]
     run(task, state="restarted", api_addr="https://127.0.0.1:8200", **PLAIN)
     assert calls(task) == "execute ask_cluster execute upload upload execute"
     assert task.host.execute.call_args.args[0]["_given"]["mounts"] == [{"name": "ldap"}]
@@ -247,23 +248,23 @@ def test_a_new_release_is_checked_for_differences(override, monkeypatch):
     monkeypatch.setattr(node_package, "Packages", lambda *arguments: mock.Mock(described=lambda: VAULT))
     task = new_task(holdfast_override=override)
     task.host.execute.side_effect = [{"needs_mounts": True}, {}]
-    task.host.ask_cluster.return_value = {"mounts": [], "notes": []}
+    task.host.ask_cluster.return_value = []
     run(task, state="restarted", api_addr="https://127.0.0.1:8200", **PLAIN)
-    requests = dict(call.args for call in task.host.ask_cluster.call_args_list)
-    assert requests["version_check"]["version"] == "2.0.1"
-    assert ("overridden" in requests["version_check"]) == (override == "version_differences")
-    assert ("accepts_possible" in requests["version_check"]) == (override == "possible_differences")
-    assert ("mount_info" in requests) == (override != "mount_types")
+    requests = dict(named(*call.args) for call in task.host.ask_cluster.call_args_list)
+    assert requests["check_version"]["version"] == "2.0.1"
+    assert requests["check_version"]["overridden"] == override.split()
+    assert all(request["optional"] for request in requests.values())
+    assert ("read_mounts" in requests) == (override != "mount_types")
 
 
-def test_a_refusal_keeps_the_warnings_of_its_check(monkeypatch):
+def test_a_refused_version_is_not_installed(monkeypatch):
     monkeypatch.setattr(node_package, "Packages", lambda *arguments: mock.Mock(described=lambda: VAULT))
     task = new_task()
     task.host.execute.side_effect = [{"needs_mounts": True}]
-    task.host.ask_cluster.return_value = {"failed": True, "msg": "a policy is invalid", "notes": ["roles are unread"]}
+    task.host.ask_cluster.side_effect = RaftError("a policy is invalid")
     with pytest.raises(RaftError, match="a policy is invalid"):
         run(task, state="restarted", api_addr="http://127.0.0.1:8200")
-    task.warn.assert_called_once_with("roles are unread")
+    assert calls(task) == "execute ask_cluster"
 
 
 @pytest.mark.parametrize(
@@ -295,7 +296,7 @@ def test_an_address_with_another_protocol_than_the_listener_is_refused(address, 
 def test_a_users_play_asks_the_other_servers_for_the_time(tmp_path, other_offset, override, warning):
     task = new_task(hostvars={"n1": {}, "n2": {}}, ansible_play_hosts_all=["n1", "n2"], holdfast_override=override)
     task.host.execute.side_effect = [{"needs_clock_check": True, "time": time.time() - 3600}, {}]
-    task.host.ask_cluster.return_value = {"nodes": [{"url": "https://n2:8200", "clock_offset": other_offset}]}
+    task.host.ask_cluster.return_value = [{"url": "https://n2:8200", "clock_offset": other_offset}]
     options = {**issued(tmp_path / "pki", "DNS:n1"), "api_addr": "https://n1:8200"}
     if warning:
         run(task, **options)
