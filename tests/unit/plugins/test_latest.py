@@ -336,7 +336,7 @@ def remembered(world):
 def saved_by_controller(world):
     """Return the history and the `keep` with which the playbook snapshot would save."""
     planned = world.run(world.live, "snapshot", "plan", holdfast_snapshot_keep=1)
-    return SnapshotName.parse(planned["snapshot_file"].rpartition("/")[2]).history, planned["older"]["keep"]
+    return SnapshotName.parse(planned["snapshot_file"].rpartition("/")[2]).history, planned["retention"]["keep"]
 
 
 @pytest.mark.parametrize("has_job", [False, True])
