@@ -20,6 +20,7 @@ from ..plugin_utils._actions.proxy.action import serving_routes
 from ..plugin_utils._actions.release import installations
 from ..plugin_utils._ansible import internals
 from ..plugin_utils._ansible.forked import fork_modules
+from ..plugin_utils._features.servers.role import role_options
 from ..plugin_utils._features.servers.role.node import NodeTask
 
 MODULE = "holdfast.raft.holdfast_node"
@@ -31,6 +32,8 @@ class ActionModule(Action):
     run = advises_on_lost_host(Action.run)
 
     def _run(self, task_vars: Values) -> Values:
+        if role_options.ROLE_TASK in task_vars:
+            self._task.args.update(role_options.of_task(task_vars, self._templar))
         if is_controller(self, task_vars):
             fork_modules(self)
         if error := masking.nested_list_error(SPEC, self._task.args):

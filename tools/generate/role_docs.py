@@ -194,7 +194,7 @@ TLS_WIRING = (
     "C(HOST.pem), C(HOST.key) and C(ca.pem) in C(holdfast_pki_dir), where C(HOST) is the host's name in the inventory."
 )
 NAMES = {"holdfast_node": {"node_id": "id"}, "holdfast_pki": {"path": "dir", "clients": "client_names"}}
-TASK_FILES = {"holdfast_node": "tasks/server.yml", "holdfast_pki": "tasks/main.yml"}
+TASK_FILES = {"holdfast_pki": "tasks/main.yml"}  # The action of holdfast_node reads the variables itself.
 # Module options that the role sets itself.
 LEFT_OUT = {
     "holdfast_node": ("seen", "backup_id", "tls_ca_content", "tls_cert_content", "tls_key_content"),
@@ -395,12 +395,13 @@ def main() -> int:
         readme = with_states((place / "README.md").read_text(), role)
         wanted = {
             place / "defaults" / "main.yml": defaults_file(role),
-            place / TASK_FILES[role]: task_file(role),
             place / "meta" / "argument_specs.yml": specification(role),
             place / "README.md": re.sub(
                 r"(?s)\| Variable \|.*?\n(?!\|)", lambda _found, role=role: table(role), readme, count=1
             ),  # type: ignore[misc]
         }
+        if role in TASK_FILES:
+            wanted[place / TASK_FILES[role]] = task_file(role)
         for path, text in wanted.items():
             if path.read_text() != text:
                 stale.append(str(path.relative_to(ROOT)))

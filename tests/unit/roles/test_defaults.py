@@ -12,7 +12,6 @@ from ansible.module_utils.common.arg_spec import ArgumentSpecValidator
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import store
-from ansible_collections.holdfast.raft.plugins.modules import holdfast_node
 from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import evaluate, listed
 from tools.generate import role_docs
 
@@ -32,11 +31,10 @@ def test_the_defaults_are_valid(role: str) -> None:
     assert ArgumentSpecValidator(known).validate(plain).error_messages == []
 
 
-@pytest.mark.parametrize(("role", "spec"), [("holdfast_node", holdfast_node.SPEC), ("holdfast_pki", store.SPEC)])
+@pytest.mark.parametrize(("role", "spec"), [("holdfast_pki", store.SPEC)])
 def test_an_empty_string_counts_as_unset(role: str, spec: dict[str, dict[str, t.Any]]) -> None:
-    """For example, `-e holdfast_node_data_dir=$UNSET` must not start the server on a different, empty directory."""
-    file = "server.yml" if role == "holdfast_node" else "main.yml"
-    (task,) = yaml.safe_load((ROOT / "roles" / role / "tasks" / file).read_text())
+    """test_role_options.py has this test and the next one for holdfast_node."""
+    (task,) = yaml.safe_load((ROOT / "roles" / role / role_docs.TASK_FILES[role]).read_text())
     given = task[f"holdfast.raft.{role}"]
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults" / "main.yml").read_text())
     for name, template in given.items():
@@ -56,11 +54,12 @@ def test_the_task_forwards_each_variable_to_its_option(role: str) -> None:
     arguments = task[f"holdfast.raft.{role}"]
     variables = {option: variable for option, variable, _about in role_docs.module_options(role)}
     values = {variable: f"{variable}-value" for variable in variables.values()}
-    values.update(_holdfast_node_local={}, _hf_non_voter=False)
     for option, variable in variables.items():
         assert listed(evaluate(arguments[option], values)) == [values[variable]], option
-        local_values = {**values, "_holdfast_node_local": values}  # The defaults of a local cluster.
-        assert listed(evaluate(arguments[option], local_values)) == [values[variable]], option
+
+
+@pytest.mark.parametrize("role", role_docs.NAMES)
+def test_each_default_is_documented(role: str) -> None:
     defaults = yaml.safe_load((ROOT / "roles" / role / "defaults/main.yml").read_text())
     assert set(defaults) <= set(role_docs.options(role))
 
@@ -75,14 +74,14 @@ def test_the_task_forwards_each_variable_to_its_option(role: str) -> None:
     ],
 )
 def test_a_new_option_gets_a_default_and_an_argument(monkeypatch, option, default) -> None:
-    monkeypatch.setitem(role_docs.documentation("holdfast_node")["options"], "new", option)
-    assert yaml.safe_load(role_docs.defaults_file("holdfast_node"))["holdfast_node_new"] == default
-    (task,) = yaml.safe_load(role_docs.task_file("holdfast_node"))
-    assert "holdfast_node_new" in task["holdfast.raft.holdfast_node"]["new"]
-    assert task["register"] == "_holdfast_node_seen"
+    monkeypatch.setitem(role_docs.documentation("holdfast_pki")["options"], "new", option)
+    assert yaml.safe_load(role_docs.defaults_file("holdfast_pki"))["holdfast_pki_new"] == default
+    (task,) = yaml.safe_load(role_docs.task_file("holdfast_pki"))
+    assert "holdfast_pki_new" in task["holdfast.raft.holdfast_pki"]["new"]
+    assert task["delegate_to"] == "localhost"
 
 
-@pytest.mark.parametrize("role", role_docs.TASK_FILES)
+@pytest.mark.parametrize("role", role_docs.NAMES)
 def test_each_variable_in_the_readme_is_accepted_as_a_role_parameter(role: str) -> None:
     """Ansible refuses a parameter that the argument specification lacks."""
     place = ROOT / "roles" / role
@@ -92,4 +91,4 @@ def test_each_variable_in_the_readme_is_accepted_as_a_role_parameter(role: str) 
         "holdfast_node": {"holdfast_pki_dir", "holdfast_node_restart_pending", "holdfast_service"},
         "holdfast_pki": {"holdfast_node_api_addr"},  # It is read from each host's inventory.
     }
-    assert named - set(options) - set(role_docs.TASK_FILES) - others[role] == set()
+    assert named - set(options) - set(role_docs.NAMES) - others[role] == set()
