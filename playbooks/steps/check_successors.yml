@@ -10,7 +10,7 @@
   vars_files: [../vars/plan.yml]
   tasks:
     - name: Try what a leader needs
-      ansible.builtin.import_tasks: ../tasks/try_successor.yml
+      ansible.builtin.include_tasks: ../tasks/try_successor.yml
 
     - name: Refuse a successor that would fail its clients
       holdfast.raft.cluster_plan:

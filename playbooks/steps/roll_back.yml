@@ -54,7 +54,7 @@
       failed_when: false
 
     - name: Fail with the errors in the logs
-      ansible.builtin.import_tasks: ../tasks/fail.yml
+      ansible.builtin.include_tasks: ../tasks/fail.yml
       vars:
         _hf_error: >-
           {{ hostvars[holdfast_plan.handing_over[0]].holdfast_plan.rollback_reason }}. {{ _hf_rolled_back.msg

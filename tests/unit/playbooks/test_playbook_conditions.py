@@ -182,9 +182,8 @@ def test_keys_and_files_stay_while_they_are_needed(playbook, work, variables):
 ORDERS = [
     (
         "build",
-        "plan.yml; open_ports.yml; on_controller pki; on_controller seal_key; holdfast_node; raft_bootstrap; "
-        "raft_unseal; check_switchover; join.yml; load_data_key.yml; check_differences.yml; check_types.yml; "
-        "rollback_snapshot.yml; restart.yml; try_successor.yml; roll_back.yml; prune_rules.yml; audit_devices; "
+        "plan.yml; open_ports.yml; install.yml; form_cluster.yml; load_data_key.yml; check_differences.yml; "
+        "check_types.yml; rollback_snapshot.yml; update.yml; roll_back.yml; prune_rules.yml; audit_devices; "
         "configure.yml; schedule.yml; show.yml; schedule.yml _hf_snapshot_now",
     ),
     (
@@ -264,8 +263,10 @@ ORDERS = [
     ("tasks/before_host", "check_program.yml; yield.yml"),
     ("tasks/check_types", "list_mounts; holdfast_node planned"),
     ("tasks/fail", "find_logs; raft_host_info; fail"),
+    ("tasks/form_cluster", "raft_bootstrap; raft_unseal; check_switchover; join.yml"),
     ("tasks/gate", "raft_gate dispensable; raw; contended_lock.yml"),
     ("tasks/hand_over", "yield.yml; check_mounts; plan_rollback; meta end_play"),
+    ("tasks/install", "on_controller pki; on_controller seal_key; holdfast_node"),
     ("tasks/join", "raft_join; try_successor.yml; check_successors_again.yml; raft_peer"),
     ("tasks/load_data_key", "check_data_key; raft_data restarted; raft_unseal; raft_gate serving"),
     ("tasks/open_ports", "firewall_rules; port_check listen; port_check connect; port_check end; check_ports"),
@@ -283,6 +284,7 @@ ORDERS = [
     ("tasks/serve", "raft_unseal; load_data_key.yml; raft_gate serving"),
     ("tasks/show", "show; show_with_logs.yml; fail"),
     ("tasks/show_with_logs", "raft_host_info; try_successor.yml; show"),
+    ("tasks/update", "restart.yml; try_successor.yml"),
     ("tasks/yield", "gate.yml; raft_step_down; gate.yml"),
 ]
 

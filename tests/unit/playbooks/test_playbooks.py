@@ -47,9 +47,9 @@ def test_a_lost_host_ends_a_build_in_every_play_that_has_only_some_hosts() -> No
 
 def test_a_failed_wait_of_a_build_is_rescued_on_all_hosts() -> None:
     """Ansible rescues only the first host if the task that runs once is directly in the rescued block."""
-    for name in ("build", "steps/check_result"):
-        plays = yaml.load((ROOT / f"playbooks/{name}.yml").read_text(), yaml.CSafeLoader)
-        blocks = [task["block"] for play in plays for task in play.get("tasks", ()) if "rescue" in task]
+    for name in ("build", "steps/check_result", "tasks/form_cluster", "tasks/update"):
+        entries = yaml.load((ROOT / f"playbooks/{name}.yml").read_text(), yaml.CSafeLoader)
+        blocks = [task["block"] for entry in entries for task in entry.get("tasks", [entry]) if "rescue" in task]
         assert blocks
         assert [task["name"] for block in blocks for task in block if "register" in task] == []
 

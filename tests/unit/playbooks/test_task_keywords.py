@@ -10,6 +10,7 @@ import re
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import CHECKS
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role import role_options
 from ansible_collections.holdfast.raft.tests.unit.playbooks.playbook_tasks import (
     FILES,
     does,
@@ -94,7 +95,7 @@ def test_only_work_on_a_host_uses_become_and_the_inventory_decides():
     """Local clusters need no privileges, so their tests would not notice."""
     for name, options, entry in all_tasks():
         if works_on_host(name, options):
-            assert re.fullmatch(r"\{\{ \S+become\b.*\}\}", str(entry.get("become"))), entry["name"]
+            assert re.fullmatch(r"(?s)\{\{ \S+become\b.*\}\}", str(entry.get("become"))), entry["name"]
         else:
             assert not entry.get("become"), entry["name"]
 
@@ -134,14 +135,14 @@ def test_a_play_that_runs_once_still_inspects_every_host(file):
 
 
 def test_each_variable_that_a_playbook_gives_the_role_reaches_its_option():
-    arguments = module(task(NODE_ROLE, "holdfast_node"))[1]
     calls = [entry for _name, _options, entry in all_tasks() if does(entry, "holdfast_node")]
     variables = {variable for entry in calls for variable in entry["vars"]}
     options = {variable: variable.lstrip("_").removeprefix("holdfast_node_") for variable in variables}
     assert "backup_id" in options.values()
     for variable, option in options.items():
-        if option in arguments:
-            assert evaluate(arguments[option], {variable: "given", "_hf_non_voter": False}) == "given", variable
+        if option in role_options.VARIABLES:
+            arguments = role_options.of_variables({"inventory_hostname": "n1", variable: "given"})
+            assert arguments[option] == "given", variable
 
 
 def test_the_key_of_the_ca_stays_on_the_controller():
@@ -290,8 +291,8 @@ def test_saved_keys_do_not_overwrite_earlier_ones(file):
     ("file", "work", "settings"),
     [
         # Without these, keys or data would not be saved, or not be encrypted for their holders.
-        ("build", "raft_bootstrap", "pgp_key_files share_dir peers"),
-        ("build", "raft_unseal", "old_keys_dir"),
+        ("tasks/form_cluster", "raft_bootstrap", "pgp_key_files share_dir peers"),
+        ("tasks/form_cluster", "raft_unseal", "old_keys_dir"),
         ("unseal", "raft_unseal", "old_keys_dir"),
         ("tasks/serve", "raft_unseal", "old_keys_dir"),
         ("rekey", "raft_rekey real", "pgp_key_files share_dir backup_dir members"),
@@ -327,15 +328,15 @@ def test_no_playbook_lets_an_empty_server_replace_a_voter():
 
 
 def test_a_new_seal_key_is_protected_like_the_key_file():
-    template = module(task("build", "on_controller seal_key"))[1]["seal_key"]["like"]
+    template = module(task("tasks/install", "on_controller seal_key"))[1]["seal_key"]["like"]
     assert evaluate(template, planned(api={"shares_file": "/keys.json"})) == "/keys.json"
 
 
 @pytest.mark.parametrize(
     ("file", "work", "variable", "plan", "value"),
     [
-        ("build", "holdfast_node", "holdfast_node_restart", {"restarting_at_once": ["n1"]}, True),
-        ("build", "holdfast_node", "holdfast_node_restart", {"restarting_at_once": ["n2"]}, False),
+        ("tasks/install", "holdfast_node", "holdfast_node_restart", {"restarting_at_once": ["n1"]}, True),
+        ("tasks/install", "holdfast_node", "holdfast_node_restart", {"restarting_at_once": ["n2"]}, False),
         ("recover_quorum", "holdfast_node starting", "holdfast_node_restart", {}, False),
         ("recover_quorum", "prune_rules.yml _hf_must_prune", "_hf_must_prune", {"overrides": []}, True),
         ("clean", "holdfast_node", "holdfast_node_remove_only", {}, "cluster"),
