@@ -12,6 +12,7 @@ import functools
 import json
 import os
 import shutil
+import sys
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
@@ -26,15 +27,16 @@ OTHER_PYTHONS = ("python3.15", "python3.14", "python3.13", "python3.12", "python
 PYTHON_PACKAGE = "python3.12"
 
 # This script runs on the node's interpreter, which may differ from the one that runs this module.
-PROBE_SCRIPT = """
+FACTS_SCRIPT = """
 import json, platform, sys, sysconfig
 name, version = platform.libc_ver()
 soabi = sysconfig.get_config_var("SOABI") or ""
 libc = "glibc" + version if name == "glibc" else "musl" if "musl" in soabi or not name else name + version
 target = "cp%d%d-%s-%s" % (*sys.version_info[:2], platform.machine(), libc)
 places = [getattr(sys, "_base_executable", sys.executable), sys.base_prefix, sys.base_exec_prefix]
-print(json.dumps({"version": sys.version_info[:4], "soabi": soabi, "target": target, "places": places}))
+facts = {"version": list(sys.version_info[:4]), "soabi": soabi, "target": target, "places": places}
 """
+PROBE_SCRIPT = f"{FACTS_SCRIPT}print(json.dumps(facts))"
 
 
 class NoPython(RaftError):
@@ -90,15 +92,8 @@ class Python:
                 f"there is no Python interpreter {name} on this host; name one with holdfast_node_python. Nothing was "
                 "changed"
             )
-        status, output, error = module.run_command([path, "-I", "-c", PROBE_SCRIPT])
-        try:
-            facts = json.loads(output.strip().splitlines()[-1]) if status == 0 else {}
-        except (IndexError, ValueError):
-            facts = {}
-        if not facts:
-            lines = (error or output).strip().splitlines()
-            reason = lines[-1] if lines else f"status {status}"
-            raise RaftError(f"{name} is not a working Python interpreter ({reason}). Nothing was changed")
+        is_own_interpreter = path == sys.executable and "PYTHONHOME" not in os.environ
+        facts = _own_facts() if is_own_interpreter else _facts_of(module, name, path)
         if tuple(facts["version"][:2]) < MIN_PYTHON:
             raise RaftError(
                 f"the host has Python {'.'.join(map(str, facts['version'][:3]))} as {name}; the node needs "
@@ -112,6 +107,27 @@ class Python:
             tuple(facts.get("places", ())),
             facts["version"][3:] in ([], ["final"]),
         )
+
+
+def _own_facts() -> dict[str, t.Any]:
+    """Return the facts about the interpreter that runs this module, without starting it again."""
+    variables: dict[str, t.Any] = {}
+    exec(FACTS_SCRIPT, variables)  # pylint: disable=exec-used
+    return dict(variables["facts"])
+
+
+def _facts_of(module: AnsibleModule, name: str, path: str) -> dict[str, t.Any]:
+    """Return the facts about the interpreter at `path`. Raises RaftError if it is broken."""
+    status, output, error = module.run_command([path, "-I", "-c", PROBE_SCRIPT])
+    try:
+        facts = json.loads(output.strip().splitlines()[-1]) if status == 0 else {}
+    except (IndexError, ValueError):
+        facts = {}
+    if not facts:
+        lines = (error or output).strip().splitlines()
+        reason = lines[-1] if lines else f"status {status}"
+        raise RaftError(f"{name} is not a working Python interpreter ({reason}). Nothing was changed")
+    return dict(facts)
 
 
 class Holdfast:

@@ -5,6 +5,8 @@ from __future__ import annotations
 
 import json
 import pathlib
+import subprocess
+import sys
 import types
 
 import pytest
@@ -40,3 +42,14 @@ def test_the_interpreter_is_chosen(tmp_path, monkeypatch, present, installed, na
     except RaftError as exc:
         found = type(exc)
     assert found == chosen
+
+
+def test_the_modules_own_interpreter_is_not_started_again(monkeypatch):
+    def run_command(command):
+        return 0, subprocess.run(command, capture_output=True, text=True, check=True).stdout, ""
+
+    monkeypatch.delenv("PYTHONHOME", raising=False)
+    path = sys.executable
+    without_start = Python.of(None, path)
+    monkeypatch.setattr(sys, "executable", "/another/python")
+    assert without_start == Python.of(types.SimpleNamespace(run_command=run_command), path)
