@@ -7,6 +7,8 @@
 from __future__ import annotations
 
 import contextlib
+import gc
+import sys
 import typing as t
 
 from ansible.plugins.callback import CallbackBase
@@ -23,6 +25,7 @@ class Preloader(CallbackBase):  # type: ignore[misc]
     CALLBACK_NEEDS_ENABLED = False
 
     _playbook_name = ""
+    _module_count = 0
 
     def v2_playbook_on_task_start(self, task: t.Any, is_conditional: bool) -> None:
         # The imports would fail on an old ansible-core, which the first of our plays has refused by now.
@@ -33,6 +36,11 @@ class Preloader(CallbackBase):  # type: ignore[misc]
             from .._ansible.preloading import preload_module
 
             preload_module(task.action)
+        else:
+            return
+        if len(sys.modules) > self._module_count:
+            self._module_count = len(sys.modules)
+            gc.freeze()  # The garbage collector would visit the new modules again and again, also at the exit.
 
     def _preload_step(self, task: t.Any) -> None:
         # pylint: disable=import-outside-toplevel
