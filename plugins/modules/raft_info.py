@@ -263,21 +263,98 @@ table:
 """
 
 import contextlib
+import dataclasses
+import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import Untrusted
-from ..module_utils._base.results import ClusterInfo
+from ..module_utils._base.text import aligned
 from ..module_utils._cluster import forecasting, module_base
 from ..module_utils._cluster.key_checks import stored_keys
+from ..module_utils._cluster.models import ClusterView, Node, role_of
 from ..module_utils._features.status import reading
+from ..module_utils._features.status.evidence import Evidence, Expected
+from ..module_utils._features.status.finding import Shell
+from ..module_utils._features.status.rules import diagnose
+from ..module_utils._features.status.state import ClusterState
+from ..module_utils._features.status.tolerance import failure_tolerance
 
 READ_OPTIONS = ("probe", "read_metrics", "read_snapshot", "mount_scope", "status_timeout")
 
 
-def info(module: AnsibleModule) -> ClusterInfo:
-    result = reading.read_cluster(module, **{name: module.params[name] for name in READ_OPTIONS})
-    result["changed"] = False
+def member_rows(view: ClusterView, nodes: t.Sequence[Node]) -> list[dict[str, object]]:
+    """Return one row per member.
+
+    The applied index comes from the member itself, or from autopilot if it is unreachable.
+    """
+    applied_indexes = {node.url: node.applied_index for node in nodes if node.reachable}
+    rows = []
+    for server in view.servers:
+        index = applied_indexes.get(server.api_address)
+        if index is None:
+            index = server.last_index
+        row: dict[str, object] = {
+            "node_id": server.node_id,
+            "address": server.address,
+            "api_address": server.api_address,
+            "state": server.state,
+            "voter": server.voter,
+            "role": role_of(server),
+            "healthy": server.healthy,
+            "applied_index": index,
+        }
+        rows.append(row)
+    return rows
+
+
+def lines(rows: t.Sequence[t.Mapping[str, object]]) -> list[str]:
+    """Format the member rows as a table with aligned columns."""
+    heading = ["node_id", "address", "state", "voter", "applied_index", "healthy", "api_address"]
+    table = [heading]
+    for row in rows:
+        table.append([str(row[name]) for name in heading])
+    return aligned(table)
+
+
+def describe(state: ClusterState) -> dict[str, object]:
+    """Return the documented results for a state, with its findings."""
+    observed = state.observed
+    evidence = Evidence(observed, state.nodes, [Expected(node.url) for node in state.nodes])
+    findings = diagnose(evidence)
+    rows = []
+    table = []
+    tolerance = -1
+    if observed.view:
+        rows = member_rows(observed.view, state.nodes)
+        table = lines(rows)
+        if observed.view.failure_tolerance is not None:
+            tolerance = failure_tolerance(evidence, findings)
+    result: dict[str, object] = {
+        "changed": False,
+        "leader": state.leader,
+        "autopilot": state.autopilot,
+        "token_known": state.token_known,
+        "nodes": [node.as_dict() for node in state.nodes],
+        "initialized": state.initialized,
+        "sealed": state.sealed,
+        "not_answering": state.not_answering,
+        "members": rows,
+        "table": table,
+        "failure_tolerance": tolerance,
+        "membership_error": state.membership_error,
+        "findings": [finding.as_dict(Shell()) for finding in findings],
+        "problems": [finding.cause for finding in findings if finding.severity == "problem"],
+        "not_checked": [str(check) for check in observed.not_checked],
+        "observed": dataclasses.asdict(observed),
+    }
+    if state.stored_keys:
+        result["stored_keys"] = state.stored_keys
+    return result
+
+
+def info(module: AnsibleModule) -> dict[str, object]:
+    result = describe(reading.read_cluster(module, **{name: module.params[name] for name in READ_OPTIONS}))
     waiting = []
     if module.check_mode:
         settings = module_base.settings_of(module, needs_token=False)
@@ -290,7 +367,7 @@ def info(module: AnsibleModule) -> ClusterInfo:
 
 
 def nodes_only(module: AnsibleModule) -> dict[str, object]:
-    return {"changed": False, "nodes": reading.read_statuses(module)}
+    return {"changed": False, "nodes": [node.as_dict() for node in reading.read_statuses(module)]}
 
 
 def main() -> None:

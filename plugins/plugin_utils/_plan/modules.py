@@ -11,10 +11,11 @@ import http
 import typing as t
 
 from ...module_utils._base.errors import RaftError
-from ...module_utils._base.results import ClusterInfo, NodeStatus
 from ...module_utils._base.symptoms import DENIED, Symptom
+from ...module_utils._cluster.models import Node
 from ...module_utils._features.status import reading
 from ...module_utils._features.status.mounts import Scope
+from ...module_utils._features.status.state import ClusterState
 from .connection import RunModule as RunModule  # pylint: disable=useless-import-alias
 from .plan import Options
 
@@ -32,8 +33,8 @@ def raft_info(
     mount_scope: Scope = "all",
     status_timeout: float | None = None,
     **options: t.Any,
-) -> ClusterInfo:
-    """Return what the module raft_info would. With `tolerate`, an error gives only `failed` and `msg`."""
+) -> ClusterState:
+    """Read the cluster as the module raft_info would. With `tolerate`, a failure gives a state with only `error`."""
     read = functools.partial(
         reading.read_cluster,
         probe=probe,
@@ -47,15 +48,15 @@ def raft_info(
     except RaftError as exc:
         if not tolerate:
             raise
-        return t.cast(ClusterInfo, {"failed": True, "msg": str(exc)})
+        return ClusterState(error=str(exc))
 
 
-def membership_symptoms(info: ClusterInfo) -> list[Symptom]:
+def membership_symptoms(info: ClusterState) -> list[Symptom]:
     """Return the symptoms for an error about a membership that raft_info could not read."""
-    is_denied = info.get("observed", {}).get("membership_status") == http.HTTPStatus.FORBIDDEN
-    return [DENIED] if is_denied and info.get("token_known", True) else []
+    is_denied = info.observed.membership_status == http.HTTPStatus.FORBIDDEN
+    return [DENIED] if is_denied and info.token_known else []
 
 
-def cluster_id_of(nodes: t.Iterable[NodeStatus]) -> str:
+def cluster_id_of(nodes: t.Iterable[Node]) -> str:
     """Return the first cluster ID that one of the servers reports, or an empty string."""
-    return next((node["cluster_id"] for node in nodes if node["cluster_id"]), "")
+    return next((node.cluster_id for node in nodes if node.cluster_id), "")

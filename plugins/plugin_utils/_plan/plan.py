@@ -8,8 +8,6 @@ from __future__ import annotations
 
 import typing as t
 
-from ...module_utils._base.results import ClusterInfo
-
 Options = dict[str, t.Any]  # the arguments for a module
 ModuleResult = dict[str, t.Any]
 PlanT = t.TypeVar("PlanT", bound="Plan")
@@ -98,7 +96,7 @@ class Plan(t.TypedDict, total=False):
     before: StateBefore  # the servers' status before the first change
     initialized: bool  # The cluster existed before the run.
     nothing_due: bool  # No API work is due, and no host changes.
-    info: ClusterInfo  # the result of raft_info, which the summary reuses if `nothing_due` is true
+    info: dict[str, t.Any]  # the fields of a `ClusterState`, which the summary reuses if `nothing_due` is true
     versions: list[str]  # the servers' versions before the run
     new_versions: list[str]  # the versions that the run installs
     checks_policies: bool  # The run names the policies that gain permissions with holdfast's new version.

@@ -13,6 +13,7 @@ import typing as t
 @functools.cache
 def returned_keys(function) -> frozenset[str]:
     """Follow the returned values through literals, local variables and calls. Anything else adds no key."""
+    function = inspect.unwrap(function)
     nodes = list(ast.walk(ast.parse(textwrap.dedent(inspect.getsource(function)))))
     pending = [node.value for node in nodes if isinstance(node, ast.Return)]
     keys = set()

@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_snapshot_site import HOUR, ID, NOW, Site
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, run_step, step
-from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import as_returned, named
 
 SCHEDULE = {"to": ":s3:backups"}
 SNAPSHOT_FACTS = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 1, "secret_threshold": 1}
@@ -48,7 +48,7 @@ class Side:
             node = {"url": f"https://{self.host}:8200", "cluster_id": ID, "reachable": True, "is_leader": True}
             node["leader_address"] = node["url"]
             standbys = [{**node, "url": f"https://{host}:8200", "is_leader": False} for host in self.standbys]
-            return [node, *standbys] if name == "statuses" else {"nodes": [node, *standbys]}
+            return as_returned(name, {"nodes": [node, *standbys]})
         if not self.may_read_record:
             raise RaftError("permission denied")
         return target(types.SimpleNamespace(check_mode=False, leader=lambda: self))
@@ -275,7 +275,7 @@ class World:
         def without_servers(name, **options):
             if named(name, options)[0] == "statuses":
                 return []
-            return SNAPSHOT_FACTS if name == "raft_snapshot" else {"nodes": []}
+            return SNAPSHOT_FACTS if name == "raft_snapshot" else as_returned("raft_info", {})
 
         self.monkeypatch.setattr(rebuild_steps, "as_message", list)  # It reads a setting of Ansible's callback.
         run = self.plan(side, "rebuild", **variables)

@@ -13,7 +13,10 @@ from ansible.module_utils import basic
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import symptoms
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers.request import Request
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.evidence import Observation
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.state import ClusterState
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.connection import Connection
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import Lab
@@ -42,6 +45,45 @@ def named(target, options):
     if request := arguments.pop("request", None):
         arguments.update(vars(request))
     return NAMES.get(call.func.__name__, call.func.__name__), {**arguments, **options}
+
+
+def nodes_of(rows):
+    """Return a `Node` for each row of the fields that matter to a test."""
+    nodes = []
+    for row in rows:
+        fields = {"url": "", **row}
+        if not fields.pop("reachable", True) and not fields.get("error"):
+            fields["error"] = "no response"
+        nodes.append(Node(**fields))
+    return nodes
+
+
+def state_of(facts):
+    """Return a `ClusterState` with the facts that matter to a test. They are named like the results of raft_info."""
+    observed = Observation.from_dict({**dataclasses.asdict(Observation(time=0)), **facts.get("observed", {})})
+    if facts.get("members") and "view" not in facts.get("observed", {}):
+        servers = tuple(_server_of(**row) for row in facts["members"])
+        observed = dataclasses.replace(observed, view=ClusterView(servers))
+    observed = dataclasses.replace(observed, membership_error=facts.get("membership_error", observed.membership_error))
+    nodes = nodes_of(facts.get("nodes", ()))
+    urls = [node.url for node in nodes]
+    nodes += [Node(url, initialized=True) for url in facts.get("sealed", ()) if url not in urls]
+    nodes += [Node(url, error="no response") for url in facts.get("not_answering", ()) if url not in urls]
+    other_names = {"leader", "autopilot", "token_known", "stored_keys"} & set(facts)
+    return ClusterState(nodes, observed, **{name: facts[name] for name in other_names})
+
+
+def _server_of(node_id="", address="", voter=True, state="follower", healthy=None, api_address="", **_others):
+    return Server(node_id, address, voter, state == "leader", healthy, api_address=api_address)
+
+
+def as_returned(name, facts):
+    """Return the preset facts of a test in the type that the function `name` returns. Raise a preset failure."""
+    if name == "raft_info" and facts.get("failed"):
+        raise RaftError(facts.get("msg", "it has failed"))
+    if name == "raft_info":
+        return state_of(facts)
+    return nodes_of(facts["nodes"]) if name == "statuses" else facts
 
 
 class StepFunction:

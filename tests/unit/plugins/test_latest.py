@@ -295,7 +295,7 @@ def test_the_job_saves_and_deletes_nothing_with_a_damaged_memory(scheduled):
 
 
 def descendants_and_doubt(world):
-    nodes = world.live.module("raft_info")["nodes"]
+    nodes = world.live.module("raft_info").nodes
     job_record = world.live.site.record if world.is_scheduled else None
     return histories.stored_descendants(world.plan(world.live, "status"), nodes, job_record)
 

@@ -22,6 +22,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 SETTING = "disable_standby_reads"
 
@@ -113,7 +114,7 @@ def test_the_operator_chooses_if_a_namespace_has_its_own_seal(lab, playbook, ins
 def remedies(lab, info, variables):
     hosts = {name: {"holdfast_node_api_addr": lab.nodes[name].url, **variables} for name in HOSTS}
     run = run_inputs("status", hosts=hosts)
-    return [risk.remedy for risk in risks.standby_reads(gather(run, info, run.described()))]
+    return [risk.remedy for risk in risks.standby_reads(gather(run, state_of(info), run.described()))]
 
 
 @pytest.mark.parametrize(

@@ -300,7 +300,7 @@ class PlannedRun:
         if self.has_old_format:
             result["old_format"] = True
         if result["nothing_due"]:
-            result["info"] = info.read(list(self.nodes), self.settings)
+            result["info"] = dataclasses.asdict(info.read(list(self.nodes), self.settings))
         return result
 
     def _usable_urls(self) -> list[str]:

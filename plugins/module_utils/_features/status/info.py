@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The cluster report that the module raft_info returns."""
+"""The requests that find a cluster's state."""
 
 from __future__ import annotations
 
@@ -14,10 +14,8 @@ import typing as t
 from concurrent.futures import ThreadPoolExecutor
 
 from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, RaftError, Unreachable
-from ..._base.results import ClusterInfo, MemberStatus, NodeStatus
-from ..._base.text import aligned
 from ..._cluster import token as api_token
-from ..._cluster.models import ClusterView, Node, role_of
+from ..._cluster.models import ClusterView, Node
 from ..._cluster.raft.membership import patient_view
 from ..._cluster.raft.split_brain import after_election
 from ..._cluster.session import RAFT, Cluster, read_nodes, try_node
@@ -25,47 +23,11 @@ from ..._cluster.workers import for_each
 from ..._host.probing import Check, Probes
 from ..._http.client import Client, Settings
 from . import mounts, probes
-from .evidence import Evidence, Expected, Observation, Probe
-from .finding import Shell
-from .rules import diagnose
-from .tolerance import failure_tolerance
+from .evidence import Observation, Probe
+from .state import ClusterState
 
 FORWARDING_TIMEOUT_S = 3.0
 AUTOPILOT_TIMEOUT_S = 3.0  # seconds to wait for autopilot, which restarts with each leader; wasted if autopilot is off
-
-
-def member_rows(view: ClusterView, nodes: list[Node]) -> list[MemberStatus]:
-    """Return one row per member.
-
-    The applied index comes from the member itself, or from autopilot if it is unreachable.
-    """
-    applied_indexes = {node.url: node.applied_index for node in nodes if node.reachable}
-    rows = []
-    for server in view.servers:
-        index = applied_indexes.get(server.api_address)
-        if index is None:
-            index = server.last_index
-        row = MemberStatus(
-            node_id=server.node_id,
-            address=server.address,
-            api_address=server.api_address,
-            state=server.state,
-            voter=server.voter,
-            role=role_of(server),
-            healthy=server.healthy,
-            applied_index=index,
-        )
-        rows.append(row)
-    return rows
-
-
-def lines(rows: t.Sequence[t.Mapping[str, object]]) -> list[str]:
-    """Format the member rows as a table with aligned columns."""
-    heading = ["node_id", "address", "state", "voter", "applied_index", "healthy", "api_address"]
-    table = [heading]
-    for row in rows:
-        table.append([str(row[name]) for name in heading])
-    return aligned(table)
 
 
 def serving(cluster: Cluster, nodes: list[Node]) -> tuple[Client, str, str]:
@@ -93,8 +55,8 @@ def read(
     timeout: float = 0,
     verify_keys: t.Callable[[Client], dict[str, t.Any]] | None = None,
     mount_scope: mounts.Scope = "all",
-) -> ClusterInfo:
-    """Return the status of each address, the membership and the findings.
+) -> ClusterState:
+    """Return the status of each address, the membership and the results of the checks.
 
     - `hint`: is added to the error if the membership cannot be read.
     - `probe`: whether to run the extra checks of a diagnosis. `read_metrics`: whether they include metrics, snapshots,
@@ -141,37 +103,7 @@ def read(
         outcomes.failed.append(Check("the token", api_token.ENDED))
     failures = [str(check) for check in outcomes.failed]
     observed = dataclasses.replace(observed, failed_probes=failures, not_checked=outcomes.not_checked)
-    evidence = Evidence(observed, nodes, [Expected(node.url) for node in nodes])
-    findings = diagnose(evidence)
-
-    rows = []
-    table = []
-    tolerance = -1
-    if observed.view:
-        rows = member_rows(observed.view, nodes)
-        table = lines(rows)
-        if observed.view.failure_tolerance is not None:
-            tolerance = failure_tolerance(evidence, findings)
-    result: ClusterInfo = {
-        "leader": leader.url,
-        "autopilot": leader.autopilot,
-        "token_known": leader.knows_token,
-        "nodes": [node.as_dict() for node in nodes],
-        "initialized": any(node.initialized for node in nodes),
-        "sealed": [node.url for node in nodes if node.reachable and node.sealed],
-        "not_answering": [node.url for node in nodes if not node.reachable],
-        "members": rows,
-        "table": table,
-        "failure_tolerance": tolerance,
-        "membership_error": observed.membership_error,
-        "findings": [finding.as_dict(Shell()) for finding in findings],
-        "problems": [finding.cause for finding in findings if finding.severity == "problem"],
-        "not_checked": [str(check) for check in observed.not_checked],
-        "observed": dataclasses.asdict(observed),
-    }
-    if stored_keys:
-        result["stored_keys"] = stored_keys
-    return result
+    return ClusterState(nodes, observed, leader.url, leader.autopilot, leader.knows_token, stored_keys)
 
 
 def _has_token_ended(cluster: Cluster) -> bool:
@@ -181,10 +113,10 @@ def _has_token_ended(cluster: Cluster) -> bool:
         return False
 
 
-def read_statuses(urls: t.Sequence[str], settings: Settings) -> list[NodeStatus]:
+def read_statuses(urls: t.Sequence[str], settings: Settings) -> list[Node]:
     """Return only the status of each address, which needs no token."""
     nodes = read_nodes([url.rstrip("/") for url in urls], settings)
-    return [node.as_dict() for node in after_election(nodes, settings)]
+    return after_election(nodes, settings)
 
 
 def _leader_client(url: str, nodes: t.Sequence[Node], observed: Observation, settings: Settings) -> Client:

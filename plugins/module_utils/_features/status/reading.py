@@ -6,13 +6,14 @@
 
 from __future__ import annotations
 
-from ..._base.results import ClusterInfo, NodeStatus
 from ..._cluster import module_base
 from ..._cluster.key_checks import stored_keys
+from ..._cluster.models import Node
 from ..._cluster.module_base import Caller
 from ..._cluster.session import RAFT
 from ..._http.client import Client
 from . import info, mounts
+from .state import ClusterState
 
 
 def read_cluster(
@@ -22,8 +23,8 @@ def read_cluster(
     read_snapshot: bool = False,
     mount_scope: mounts.Scope = "all",
     status_timeout: float | None = None,
-) -> ClusterInfo:
-    """Return the result of raft_info, which documents the arguments. Any keys among the caller's options are tried."""
+) -> ClusterState:
+    """Read the cluster's state, and try any keys among the caller's options. raft_info documents the arguments."""
     settings = module_base.settings_of(caller, needs_token=False)
 
     def verify_keys(leader: Client) -> dict[str, object]:
@@ -42,7 +43,7 @@ def read_cluster(
     )
 
 
-def read_statuses(caller: Caller) -> list[NodeStatus]:
+def read_statuses(caller: Caller) -> list[Node]:
     """Return only the status of each address."""
     return info.read_statuses(caller.params["url"], module_base.settings_of(caller, needs_token=False))
 

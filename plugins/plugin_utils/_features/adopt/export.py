@@ -14,8 +14,9 @@ from ....module_utils._base import durable, versions
 from ....module_utils._base.ephemeral import in_execution_environment
 from ....module_utils._base.errors import NothingChanged, RaftError
 from ....module_utils._base.next_steps import NextStep
-from ....module_utils._base.results import Adoption, ClusterInfo
+from ....module_utils._base.results import Adoption
 from ....module_utils._cluster import audit
+from ....module_utils._features.status.state import ClusterState
 from ....module_utils._host.facts import text_of
 from ....module_utils._host.installation.release import Release
 from ..._actions.release import download
@@ -103,7 +104,7 @@ def setting_errors(server: Variables, variables: Values) -> list[str]:
     return errors
 
 
-def _cluster_errors(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, hosts: Values) -> list[str]:
+def _cluster_errors(inputs: RunInputs, run_module: RunModule, info: ClusterState, hosts: Values) -> list[str]:
     """Return the errors that the next run would find through the API. None keeps the inventory from being written."""
     try:
         inventory = steps.NewInventory(
@@ -152,17 +153,17 @@ def _host_variables(inputs: RunInputs, host: str, written: Variables, server_var
     return variables
 
 
-def _server_variables(host: str, variables: Values, info: ClusterInfo) -> Values:
+def _server_variables(host: str, variables: Values, info: ClusterState) -> Values:
     """Complete the variables that describe a server with what the leader knows about it."""
-    member = next((member for member in info["members"] if member["node_id"] == variables["holdfast_node_id"]), None)
+    member = next((member for member in info.members if member.node_id == variables["holdfast_node_id"]), None)
     if not member:
         raise RaftError(
             f"No inventory was written, because {host} is not known as the member {variables['holdfast_node_id']}. Run "
             "the playbook status"
         )
     if "cluster_addr" in variables["holdfast_node_settings"]:  # That may be a template, which the server resolves.
-        variables["holdfast_node_cluster_addr"] = _plain(member["address"])
-    if not member["voter"]:
+        variables["holdfast_node_cluster_addr"] = _plain(member.address)
+    if not member.voter:
         variables["holdfast_node_non_voter"] = True
         storage_settings = variables.get("holdfast_node_storage_settings", {})
         variables["holdfast_node_storage_settings"] = {"retry_join_as_non_voter": None, **storage_settings}

@@ -15,10 +15,11 @@ from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.products import version_numbers
-from ....module_utils._base.results import Adoption, ClusterInfo, Difference
+from ....module_utils._base.results import Adoption, Difference
 from ....module_utils._base.text import grouped, playbook_arguments
 from ....module_utils._cluster import audit
 from ....module_utils._features.status.rules import diagnose
+from ....module_utils._features.status.state import ClusterState
 from ..._plan import command_line
 from ..._plan.modules import RunModule, membership_symptoms, raft_info
 from ..._plan.plan import ModuleResult, Plan
@@ -93,7 +94,7 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         raise RaftError("An adoption restarts the servers, and holdfast_restart is false. Nothing was changed")
     build_plan["dead_mounts"] = restarts.dead_mounts(info)
     warnings = [*build_plan["warnings"], *_lines_by_message(notes)]
-    if switching and sum(member["voter"] for member in info["members"]) < QUORUM_WITHOUT_PAUSE:
+    if switching and sum(member.voter for member in info.members) < QUORUM_WITHOUT_PAUSE:
         warnings.append("The cluster has fewer than three voters, so it serves no requests during a restart")
     entries: AdoptionPlan = {"adoption": direction}
     if direction == "undo":
@@ -145,16 +146,16 @@ def _lines_by_message(messages: t.Iterable[tuple[str, str]]) -> list[str]:
 
 
 def cluster_errors(
-    inputs: RunInputs, run_module: RunModule, info: ClusterInfo, inventory: NewInventory, has_begun: bool
+    inputs: RunInputs, run_module: RunModule, info: ClusterState, inventory: NewInventory, has_begun: bool
 ) -> list[str]:
     """Return the reasons against an adoption that the API shows. One that has begun may have left a server sealed."""
-    if not info["members"]:
-        reason = info["membership_error"] or "no server is active"
+    if not info.members:
+        reason = info.membership_error or "no server is active"
         return [] if has_begun else [f"the members cannot be read: {reason}. Run the playbook status"]
     errors = []
-    if missing := [member["node_id"] for member in info["members"] if member["node_id"] not in inventory.node_ids]:
+    if missing := [member.node_id for member in info.members if member.node_id not in inventory.node_ids]:
         errors.append(f"the inventory lacks the members {', '.join(missing)}. Add their hosts, or remove them")
-    versions = {node["version"] for node in info["nodes"] if node["version"]}
+    versions = {node.version for node in info.nodes if node.version}
     wanted = inventory.versions
     if len({version_numbers(version) for version in versions | wanted}) > 1:
         errors.append(
@@ -196,9 +197,9 @@ def _key_errors(inputs: RunInputs, run_module: RunModule) -> list[str]:
     return []
 
 
-def status_errors(inputs: RunInputs, info: ClusterInfo) -> list[str]:
+def status_errors(inputs: RunInputs, info: ClusterState) -> list[str]:
     """Return the problems that the playbook status would report for the old servers."""
-    if not info["members"] or inputs.use_override(overrides.STATUS_PROBLEMS):
+    if not info.members or inputs.use_override(overrides.STATUS_PROBLEMS):
         return []
     diagnosing = dataclasses.replace(inputs, playbook=dataclasses.replace(inputs.playbook, diagnoses=True))
     problems = summary.problems(diagnose(gather(diagnosing, info, inputs.described())))

@@ -16,7 +16,7 @@ import typing as t
 
 from ....module_utils._base.address import spelled_as
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.models import Node
 from ..._plan import changes, shell_file
 from ..._plan.inventory.cache import JOB_CACHE
 from ..._plan.lock import LOCK_FILE
@@ -46,7 +46,7 @@ def clean(inputs: RunInputs, run_module: RunModule, plan: CleanPlan) -> CleanPla
     if has_key_file and not is_recorded_owner and inputs.paths.certificates.known:
         # Keys from another controller or from a restore have no recorded owner. The file may hold no token.
         info = raft_info(run_module, probe=False, tolerate=True, url=addresses, token_file=path)
-        owns_keys = bool(info.get("members")) or _accepts_keys(run_module, addresses)
+        owns_keys = bool(info.members) or _accepts_keys(run_module, addresses)
     key_user_urls = [*addresses, *owners] if is_recorded_owner else addresses
     return {
         "all_hosts": plan["all_hosts"],
@@ -70,7 +70,7 @@ def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: CleanP
     Raise RaftError if a server that needs the keys is still running, for example one from another group or directory.
     """
     # No secret is sent, so the certificates need not be verified.
-    nodes = []
+    nodes: t.Sequence[Node] = ()
     if not inputs.check_mode:
         nodes = raft_info(
             run_module,
@@ -80,8 +80,8 @@ def list_controller_files(inputs: RunInputs, run_module: RunModule, plan: CleanP
             validate_certs=False,
             token="",
             token_file="",
-        ).get("nodes", [])
-    running = [node["url"] for node in nodes if node["initialized"]]
+        ).nodes
+    running = [node.url for node in nodes if node.initialized]
     if running:
         raise RaftError(
             f"{', '.join(running)}: an initialised server still responds there, though the servers of the group "
@@ -164,11 +164,11 @@ def _describe_kept_backups(inputs: RunInputs) -> str:
     return f", except those in {' and '.join(directories)}" if directories else ""
 
 
-def _unknown_urls(inputs: RunInputs, nodes: t.Iterable[NodeStatus]) -> list[str]:
+def _unknown_urls(inputs: RunInputs, nodes: t.Iterable[Node]) -> list[str]:
     """Return the addresses that give no status, and at which a server that needs the keys may still run."""
     stopped_hosts = [host for host in inputs.play_hosts if "stop" in inputs.registered(host).inspection.get("done", ())]
     stopped_urls = {member.url for member in inputs.servers(stopped_hosts).values()}
-    urls = [node["url"] for node in nodes if node.get("error") and node["port_state"] != "closed"]
+    urls = [node.url for node in nodes if node.error and node.port_state != "closed"]
     return [url for url in urls if url not in stopped_urls]
 
 

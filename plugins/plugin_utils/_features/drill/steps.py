@@ -10,8 +10,8 @@ import time
 import typing as t
 
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history
+from ....module_utils._cluster.models import Node
 from ....module_utils._features.drill.selection import Selection
 from ..._actions.release.download import is_download
 from ..._plan.inventory.values import RunVariables, absolute
@@ -80,13 +80,13 @@ def plan_sandbox(
     """
     errors = {host: inputs.registered(host).host_info.get("error") for host in plan["inspecting"]}
     info = raft_info(run_module, probe=False, tolerate=True, timeout=5, **NO_TOKEN)
-    nodes = dict(zip(inputs.wanted, info.get("nodes", ())))
+    nodes = dict(zip(inputs.wanted, info.nodes))
     usable = [host for host, error in errors.items() if not error]
     if not usable:
         reasons = "; ".join(f"{host}: {error}" for host, error in errors.items())
         raise RaftError(f"no host can run the drill: {reasons}")
     usable.sort(key=lambda name: _rank(nodes.get(name)))
-    cluster_ids = {node["cluster_id"] for node in nodes.values() if node["cluster_id"]}
+    cluster_ids = {node.cluster_id for node in nodes.values() if node.cluster_id}
     cluster_id = cluster_ids.pop() if len(cluster_ids) == 1 else ""
     # The cluster's record needs a token. The host's snapshot job remembers the same history.
     lineage = histories.find(inputs, list(nodes.values()), in_cluster=None).known if cluster_id else None
@@ -96,17 +96,17 @@ def plan_sandbox(
         return Selection.of(files, "", inputs.name, wanted, cluster_id, time.time(), before, lineage).name.file
 
     uses_target = inputs.schedule is not None and not snapshot_given(inputs)
-    has_leader = any(node["is_leader"] for node in nodes.values())
+    has_leader = any(node.is_leader for node in nodes.values())
     host, elsewhere = holders.find(inputs, run_module, usable, choose, reads_record=uses_target and has_leader)
     running = {"cluster_id": cluster_id, "lineage": history.to_option(lineage), "elsewhere": elsewhere}
     return {"drilling": host, "drill": {**running, **_options(inputs, host, workflow_snapshot)}}
 
 
-def _rank(node: NodeStatus | None) -> int:
+def _rank(node: Node | None) -> int:
     """Return how unsuitable a server's host is. A standby is best, and the leader is worst."""
-    if node and node["is_leader"]:
+    if node and node.is_leader:
         return 2
-    if node and node["reachable"]:
+    if node and node.reachable:
         return 0
     return 1
 

@@ -13,7 +13,7 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import KINDS
-from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.models import Node
 from ....module_utils._features.migrate import findings
 from ..._actions import converter
 from ..._actions.controller import with_api_defaults
@@ -85,17 +85,17 @@ class Clusters:
         """Return a runner for the new cluster after the restore, when it accepts the old cluster's token."""
         return functools.partial(self._run, self.filled, **token_of(self.old))
 
-    def nodes(self, inputs: RunInputs) -> dict[str, NodeStatus]:
+    def nodes(self, inputs: RunInputs) -> dict[str, Node]:
         """Return the status of each host's server. No token is sent."""
         info = raft_info(functools.partial(self._run, inputs), tolerate=True, probe=False, timeout=5, **NO_TOKEN)
-        if "nodes" not in info:
-            raise RaftError(f"the cluster {inputs.name} cannot be queried: {info.get('msg')}")
-        return dict(zip(inputs.wanted, info["nodes"]))
+        if info.error:
+            raise RaftError(f"the cluster {inputs.name} cannot be queried: {info.error}")
+        return dict(zip(inputs.wanted, info.nodes))
 
     @functools.cached_property
     def _new_version(self) -> str:
         """Return the version of the first new server that responds, or ""."""
-        versions = [node.get("version") for node in self.nodes(self.filled).values()]
+        versions = [node.version for node in self.nodes(self.filled).values()]
         return next(filter(None, versions), "")
 
     def unseal(self, inputs: RunInputs, **options: t.Any) -> ModuleResult:

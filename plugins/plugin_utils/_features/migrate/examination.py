@@ -46,8 +46,8 @@ class Examination:
         )
         if error:
             raise RaftError(error)
-        self._source = old_info["nodes"][0]["product"]
-        self._target = new_info["nodes"][0]["product"]
+        self._source = old_info.nodes[0].product
+        self._target = new_info.nodes[0].product
         if converts(self._source, self._target):
             converter.check_controller()
         self._refusals: list[str] = []
@@ -111,7 +111,7 @@ class Examination:
             old_proofs=clusters.on_old("raft_keys_info", shares_file=clusters.keys, seal_key_file=seal_key),
             new_proofs=clusters.on_new("raft_keys_info", seal_key_file=seal_key, **self._token),
             contents=contents,
-            keeps_token=bool(stored.get("members")) or token_of(clusters.old) == token_of(clusters.new),
+            keeps_token=bool(stored.members) or token_of(clusters.old) == token_of(clusters.new),
         )
 
     def _with_secrets(self, report: conversion.Report, types: Options, known_secrets: Options) -> conversion.Report:

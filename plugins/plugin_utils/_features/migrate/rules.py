@@ -10,9 +10,9 @@ import os
 import typing as t
 
 from ....module_utils._base import ephemeral
-from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.text import assignment
 from ....module_utils._features.servers import data_format
+from ....module_utils._features.status.state import ClusterState
 from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
 from ..restore.rules import check_key_encryption, check_key_storage
@@ -140,26 +140,23 @@ def host_error(inputs: RunInputs, first: str = "") -> str:
     return ""
 
 
-def cluster_error(inputs: RunInputs, info: ClusterInfo) -> str:
-    """Check that a cluster is in service, and that the inventory has all of its members.
-
-    `info` is the result of raft_info.
-    """
-    unavailable = [*info.get("sealed", ()), *info.get("not_answering", ())]
+def cluster_error(inputs: RunInputs, info: ClusterState) -> str:
+    """Check that a cluster is in service, and that the inventory has all of its members."""
+    unavailable = [*info.sealed, *info.not_answering]
     if unavailable:
         return _refusal(
             f"Every server of the cluster {inputs.name} must be in service, and these are sealed or do not respond: "
             f"{', '.join(unavailable)}"
         )
 
-    members = info.get("members")
+    members = info.members
     if not members:
-        cause = info.get("membership_error") or info.get("msg")
+        cause = info.membership_error or info.error
         return _refusal(f"The cluster {inputs.name} cannot be read: {cause}")
 
-    cluster_ids = {node["cluster_id"] for node in info.get("nodes", ())}
+    cluster_ids = {node.cluster_id for node in info.nodes}
     if len(members) != len(inputs.wanted) or len(cluster_ids) > 1:
-        node_ids = ", ".join(member["node_id"] for member in members)
+        node_ids = ", ".join(member.node_id for member in members)
         return _refusal(
             f"The cluster {inputs.name} has the members {node_ids}, and the group {inputs.group} must have exactly "
             "their hosts. A server that is left out could not be stopped"
@@ -167,9 +164,9 @@ def cluster_error(inputs: RunInputs, info: ClusterInfo) -> str:
     return ""
 
 
-def format_error(inputs: RunInputs, info: ClusterInfo) -> str:
+def format_error(inputs: RunInputs, info: ClusterState) -> str:
     """Check that no server has a version of holdfast with an old data format."""
-    if any(data_format.is_old_version(node["product"], node["version"]) for node in info["nodes"]):
+    if any(data_format.is_old_version(node.product, node.version) for node in info.nodes):
         return _refusal(
             f"The cluster {inputs.name} writes a data format below {data_format.OLDEST}. {data_format.ADVICE}"
         )

@@ -23,9 +23,9 @@ from ....module_utils._base import symptoms
 from ....module_utils._base.duration import unix_time
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
-from ....module_utils._base.results import NodeStatus
 from ....module_utils._base.text import counted, playbook_arguments
 from ....module_utils._base.waiter import Waiter
+from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.seal.unseal import SHAMIR
 from ....module_utils._cluster.snapshot import conversion
 from ....module_utils._features.migrate import logins
@@ -102,7 +102,7 @@ class Migration:
         # OpenBao and Vault may need a restart before they accept the restored keys.
         sealed_hosts = []
         if stage in record.HAS_COPY:
-            sealed_hosts = [host for host, node in self._clusters.nodes(filled).items() if node["sealed"]]
+            sealed_hosts = [host for host, node in self._clusters.nodes(filled).items() if node.sealed]
         if stage == "done":
             return {}
         return {"stopping": sealed_hosts, "starting": sealed_hosts}
@@ -129,12 +129,12 @@ class Migration:
         progress.old_home = self._old.paths.home
         source = clusters.nodes(self._old)[self._old.wanted[0]]
         target = clusters.nodes(self._new)[self._new.wanted[0]]
-        progress.source = source["product"]
-        progress.target = target["product"]
+        progress.source = source.product
+        progress.target = target.product
         types = examined.get("target_types", {})
         progress.report = clusters.check(progress.target, types, examined.get("known_secrets"))
         _refuse(conversion.refusal(progress.report))
-        progress.report.update(findings=examined.get("findings", []), empty_cluster_id=target["cluster_id"])
+        progress.report.update(findings=examined.get("findings", []), empty_cluster_id=target.cluster_id)
         progress.report["shown"] = examined.get("summary", [])
         self._advance("begun")
         clusters.on_old("migration_canaries", state="present", run_id=progress.run_id)
@@ -178,7 +178,7 @@ class Migration:
         return refusal
 
     def _index(self) -> int:
-        return max(int(node["committed_index"] or 0) for node in self._clusters.nodes(self._old).values())
+        return max(int(node.committed_index or 0) for node in self._clusters.nodes(self._old).values())
 
     def restore(self) -> MigrationPlan:
         """Convert the snapshot and restore it into the new cluster, once all old servers have stopped."""
@@ -207,7 +207,7 @@ class Migration:
         """
         clusters = self._clusters
         new = self._clusters.filled
-        is_sealed = any(node["sealed"] for node in clusters.nodes(new).values())
+        is_sealed = any(node.sealed for node in clusters.nodes(new).values())
         if is_sealed and clusters.unseal(new, tolerate=True).get("failed"):
             clusters.unseal(new, shares_file=new.paths.keys.shares_file, shares_command=new.paths.keys.shares_command)
         self._wait_for_leader(new)
@@ -231,7 +231,7 @@ class Migration:
         restarting = new.wanted if result.get("needs_restart") else []
         if restarting:
             # A server seals itself when it has the restored data. Restarted earlier, it would still need its own keys.
-            self._wait(new, "to receive the snapshot", lambda nodes: all(node["sealed"] for node in nodes))
+            self._wait(new, "to receive the snapshot", lambda nodes: all(node.sealed for node in nodes))
         elif result.get("failed"):
             raise RaftError(result["msg"], *symptoms.of_result(result))
         elif self._keeps_cluster_keys():
@@ -247,7 +247,7 @@ class Migration:
         if self._record.target == HOLDFAST.name:
             return False
         nodes = self._clusters.nodes(self._clusters.filled).values()
-        return any(node["seal_type"] != SHAMIR for node in nodes)
+        return any(node.seal_type != SHAMIR for node in nodes)
 
     def _remove_followers(self, token: Options) -> None:
         """Leave the leader as the only member.
@@ -259,7 +259,7 @@ class Migration:
         if not self._first:
             nodes = clusters.nodes(self._new)
             self._record.report["first"] = max(
-                nodes, key=lambda host: (nodes[host]["is_leader"], not self._new.members[host].non_voter)
+                nodes, key=lambda host: (nodes[host].is_leader, not self._new.members[host].non_voter)
             )
             self._record.store(self._directory)
             clusters.fill_only(self._first)
@@ -315,7 +315,7 @@ class Migration:
         clusters = self._clusters
         new = self._new
         ids = steps.node_ids(self._new, lambda registered: registered.data)
-        members = [member["node_id"] for member in raft_info(clusters.on_copy, probe=False)["members"]]
+        members = [member.node_id for member in raft_info(clusters.on_copy, probe=False).members]
         if ids[self._first] not in members:
             raise RaftError(
                 f"The data has moved, but the membership of {new.name} cannot be read on {self._first}. Run this again"
@@ -452,7 +452,7 @@ class Migration:
 
         Silence alone proves nothing, because a proxy or a firewall may be its cause.
         """
-        if running := [host for host, node in self._clusters.nodes(inputs).items() if not node["silent"]]:
+        if running := [host for host, node in self._clusters.nodes(inputs).items() if not node.silent]:
             raise RaftError(
                 f"The cluster {inputs.name} must be stopped now, and it responds on {', '.join(running)}. {advice}"
             )
@@ -478,9 +478,9 @@ class Migration:
         self._wait_for_leader(inputs)
 
     def _wait_for_leader(self, inputs: RunInputs) -> None:
-        self._wait(inputs, "to elect a leader", lambda nodes: any(node["is_leader"] for node in nodes))
+        self._wait(inputs, "to elect a leader", lambda nodes: any(node.is_leader for node in nodes))
 
-    def _wait(self, inputs: RunInputs, what: str, reached: t.Callable[[t.Iterable[NodeStatus]], bool]) -> None:
+    def _wait(self, inputs: RunInputs, what: str, reached: t.Callable[[t.Iterable[Node]], bool]) -> None:
         """Wait until the status of a cluster's servers satisfies `reached`, or raise RaftError."""
         for _round in Waiter(inputs.wait_timeout).rounds(POLL_INTERVAL_S):
             if reached(self._clusters.nodes(inputs).values()):

@@ -238,7 +238,7 @@ def _remaining_phases(inputs: RunInputs, run_module: RunModule) -> list[str]:
 
 
 def _accepts(run_module: RunModule, **token: t.Any) -> bool:
-    return bool(raft_info(run_module, probe=False, tolerate=True, **token).get("members"))
+    return bool(raft_info(run_module, probe=False, tolerate=True, **token).members)
 
 
 def _has_old_data(inputs: RunInputs, run_module: RunModule) -> bool:

@@ -14,10 +14,9 @@ import typing as t
 from ....module_utils._base import symptoms
 from ....module_utils._base.address import endpoint, url
 from ....module_utils._base.errors import RaftError, Refused
-from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.contents.version_changes import not_checked
-from ....module_utils._cluster.models import hostport
+from ....module_utils._cluster.models import Node, hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
 from ..._ansible.result_channel import warning_line
@@ -81,10 +80,10 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
     members = {host: plan["members"][host] for host in plan["starting"]}
     urls = plan["urls_to_call"]
     survivor = plan["survivor"]
-    statuses = raft_info(run_module, url=urls, probe=False, **NO_TOKEN)["nodes"]
+    statuses = raft_info(run_module, url=urls, probe=False, **NO_TOKEN).nodes
     nodes = dict(zip(members, statuses))
     _check_one_cluster(nodes, plan["host_of"][survivor["node_id"]])
-    sealed = [host for host, node in nodes.items() if node["initialized"] and node["sealed"]]
+    sealed = [host for host, node in nodes.items() if node.initialized and node.sealed]
     if plan["leave_sealed"] and sealed:
         raise RaftError(
             f"The recovery is waiting for the key holders to unseal {', '.join(sealed)}. Each of them runs the "
@@ -93,15 +92,13 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
         )
     _wait_for_leader(inputs, run_module, urls)
     info = raft_info(run_module, url=urls, probe=False)
-    addresses = {member["node_id"]: member["address"] for member in info["members"]}
+    addresses = {member.node_id: member.address for member in info.members}
     ids = {host: _current_id(inputs, member, addresses) for host, member in members.items()}
     survivor_address = addresses.get(survivor["node_id"], "")
     moved = plan["stage"] == "recover" and endpoint(survivor_address) != endpoint(survivor["address"])
     has_unplanned_members = plan["stage"] != "rejoin" and set(addresses) - set(ids.values())
     if moved or not survivor_address or has_unplanned_members:
-        listed = (
-            ", ".join(f"{node_id} at {address}" for node_id, address in addresses.items()) or info["membership_error"]
-        )
+        listed = ", ".join(f"{node_id} at {address}" for node_id, address in addresses.items()) or info.membership_error
         raise RaftError(
             f"The membership is not the planned one, which is {survivor['node_id']} at {survivor['address']} and only "
             f"servers of the inventory. The leader reports: {listed}. Make sure that all old members are stopped, and "
@@ -117,7 +114,7 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
     return {
         **kept(plan),
         **inputs.named(ids),
-        "first_url": info["leader"],
+        "first_url": info.leader,
         "voters": [ids[host] for host in voting],
         "non_voters": [ids[host] for host in ready if host not in voting],
     }
@@ -147,7 +144,7 @@ def check_members(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) 
     """Raise RaftError unless each server is a member, and the hosts reach each member at its cluster address."""
     verified = plan_joins(inputs, run_module, plan)
     info = raft_info(run_module, url=plan["urls_to_call"], probe=False)
-    address_of = {member["node_id"]: member["address"] for member in info["members"]}
+    address_of = {member.node_id: member.address for member in info.members}
     if outside := [verified["host_of"][node_id] for node_id in verified["voters"] if node_id not in address_of]:
         raise RaftError(
             f"{', '.join(outside)} has not joined the recovered cluster. Run the playbook status for the cause"
@@ -204,11 +201,11 @@ def _history(decision: recovery.Decision) -> str:
     return history.new_id(time.time())
 
 
-def _check_one_cluster(nodes: t.Mapping[str, NodeStatus], survivor: str) -> None:
+def _check_one_cluster(nodes: t.Mapping[str, Node], survivor: str) -> None:
     """Raise RaftError if a server that started empty is in another cluster than the host `survivor`."""
-    cluster_id = nodes[survivor]["cluster_id"]
+    cluster_id = nodes[survivor].cluster_id
     if foreign_hosts := [
-        host for host, node in nodes.items() if cluster_id and node["cluster_id"] not in ("", cluster_id)
+        host for host, node in nodes.items() if cluster_id and node.cluster_id not in ("", cluster_id)
     ]:
         raise RaftError(
             f"The server on {', '.join(foreign_hosts)} belongs to another cluster than {survivor}. It has initialized "
@@ -365,22 +362,22 @@ def _find_leaders(inputs: RunInputs, run_module: RunModule, hosts: t.Sequence[re
     urls = {member.url: host for host, member in inputs.servers(host.name for host in hosts).items()}
     nodes = leaders.statuses(run_module, urls, STATUS_TIMEOUT_S)
     for host, node in zip(hosts, nodes):
-        if node["reachable"] and node["storage_type"] not in ("", "raft"):
+        if node.reachable and node.storage_type not in ("", "raft"):
             raise Refused(
-                f"{host.name} keeps its data in {node['storage_type']} storage, and this playbook recovers only Raft "
+                f"{host.name} keeps its data in {node.storage_type} storage, and this playbook recovers only Raft "
                 "storage"
             )
         has_no_data = host.reached and not host.members and not host.damage
-        if node["reachable"] and not node["sealed"] and has_no_data:
+        if node.reachable and not node.sealed and has_no_data:
             place = _report(inputs, host.name)["data_dir"] or f"the service {inputs.service_of(host.name)}"
             raise Refused(
-                f"An unsealed server responds at {node['url']}, but {host.name} has no data in {place}. Correct the "
+                f"An unsealed server responds at {node.url}, but {host.name} has no data in {place}. Correct the "
                 "inventory if its data is elsewhere. If the data was deleted, stop that server"
             )
-    unknown_leaders = sorted({url(node["leader_address"]) for node in nodes if node["leader_address"]} - set(urls))
-    if unknown_leaders and not any(node["is_leader"] for node in nodes):
+    unknown_leaders = sorted({url(node.leader_address) for node in nodes if node.leader_address} - set(urls))
+    if unknown_leaders and not any(node.is_leader for node in nodes):
         nodes = leaders.statuses(run_module, unknown_leaders, STATUS_TIMEOUT_S)
-    return [urls.get(node["url"], node["url"]) for node in nodes if node["is_leader"]]
+    return [urls.get(node.url, node.url) for node in nodes if node.is_leader]
 
 
 def _check_survivor(inputs: RunInputs, decision: recovery.Decision) -> None:

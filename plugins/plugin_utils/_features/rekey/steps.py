@@ -91,9 +91,9 @@ def _rotation(inputs: RunInputs, run_module: RunModule, plan: RekeyPlan) -> Reke
                 "Nothing was changed"
             )
     info = raft_info(run_module, probe=False)
-    if not info["members"]:
+    if not info.members:
         raise RaftError(
-            f"The members cannot be read, so some might not get the new seal key: {info['membership_error']}. "
+            f"The members cannot be read, so some might not get the new seal key: {info.membership_error}. "
             "Nothing was changed. Run the playbook status",
             *membership_symptoms(info),
         )

@@ -14,7 +14,7 @@ import shlex
 import typing as t
 
 from ....module_utils._base.products import OPENBAO, VAULT
-from ....module_utils._base.results import NodeStatus
+from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.standbys import BEHIND, EFFECT, TAKEOVER, Standbys, describe
 from ....module_utils._cluster.seal.unseal import SHAMIR, takes_shares
 from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
@@ -43,13 +43,13 @@ class Restarts(t.NamedTuple):
     serve_old_state: bool = True  # Without reads at standbys, clients get correct responses until the restart.
 
 
-def keeps_cluster_keys(nodes: t.Sequence[NodeStatus]) -> bool:
+def keeps_cluster_keys(nodes: t.Sequence[Node]) -> bool:
     """Return whether these servers may keep their old TLS keys for the cluster port after a foreign snapshot.
 
     A server that restarts or joins later loads the snapshot's keys. It cannot connect until the others have restarted
     too.
     """
-    seal_types = {node.get("seal_type", SHAMIR) for node in nodes if node.get("product") in (OPENBAO.name, VAULT.name)}
+    seal_types = {node.seal_type for node in nodes if node.product in (OPENBAO.name, VAULT.name)}
     return bool(seal_types - {SHAMIR})
 
 

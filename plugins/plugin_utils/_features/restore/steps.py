@@ -15,7 +15,6 @@ import typing as t
 from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
-from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster import module_base
 from ....module_utils._cluster import token as api_token
@@ -25,6 +24,7 @@ from ....module_utils._cluster.seal.key_parser import token_in
 from ....module_utils._cluster.seal.key_sources import from_command
 from ....module_utils._cluster.snapshot.saving import describe_backups
 from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
+from ....module_utils._features.status.state import ClusterState
 from ..._plan import command_line, logins
 from ..._plan.inventory.registered import Registered
 from ..._plan.modules import NO_TOKEN, RunModule, cluster_id_of, raft_info
@@ -89,20 +89,20 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
     keys = inputs.paths.keys
     # The CA or the token may be missing. The tasks that need them report that.
     info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True)
-    is_unknown = not info.get("token_known", True)
-    if info.get("failed") and logins.has_command(inputs):  # The cluster's data may lack that command's login.
+    is_unknown = not info.token_known
+    if info.error and logins.has_command(inputs):  # The cluster's data may lack that command's login.
         info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True, **NO_TOKEN)
         is_unknown = True
     uses_root_token = False
     # Never bypass a policy that denies access.
-    if keys.has_separate_token and info.get("leader") and is_unknown:
+    if keys.has_separate_token and info.leader and is_unknown:
         root_token = _token_options(inputs.api(root_token=True))
         root_info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True, token="", **root_token)
-        if root_info.get("members"):
+        if root_info.members:
             uses_root_token = True
             info = root_info
-    has_token = bool(info.get("members"))
-    leader = info.get("leader") or ""
+    has_token = bool(info.members)
+    leader = info.leader or ""
     snapshot_keys = variables.path("holdfast_restore_shares_file")
     api = inputs.api(uses_root_token)
     resumed = bool(snapshot_keys) and not has_token
@@ -123,7 +123,7 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
         "source": source,
         "listing": holders.listing(inputs, uses_target=bool(source.get("snapshot"))),
         "checks_standbys": bool(leader) and _is_openbao(info) and not inputs.in_database,
-        "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.get("nodes", ())),
+        "restarts_all": variables.flag("holdfast_take_over") and keeps_cluster_keys(info.nodes),
         "uses_root_token": uses_root_token,
         "has_token": has_token,
         "uses_given_token": has_token and keys.has_separate_token and not uses_root_token,
@@ -136,7 +136,7 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
         # An interrupted restore has already taken effect, so the cluster has the snapshot's keys and tokens.
         "resumed": resumed,
         "restore_token": token,
-        "unsealing": bool(snapshot_keys) and bool(info.get("sealed")) and not leader,
+        "unsealing": bool(snapshot_keys) and bool(info.sealed) and not leader,
         "allows_other_keys": bool(snapshot_keys) or overrides.MISSING_KEYS.name in inputs.override_names,
         "allows_newer_token": bool(snapshot_keys) or overrides.NEWER_TOKEN.name in inputs.override_names,
         "directories": [path for path in dict.fromkeys(directories) if path],
@@ -147,8 +147,8 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
     }
 
 
-def _is_openbao(info: ClusterInfo) -> bool:
-    return any(node.get("product") == OPENBAO.name for node in info.get("nodes", ()))
+def _is_openbao(info: ClusterState) -> bool:
+    return any(node.product == OPENBAO.name for node in info.nodes)
 
 
 def _dump_options(api: Options, snapshot_keys: str) -> Options:
@@ -159,7 +159,7 @@ def _dump_options(api: Options, snapshot_keys: str) -> Options:
     return {"ca_cert": ca_cert, "shares_file": api["shares_file"], "shares_command": api["shares_command"]}
 
 
-def _source(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, token: Options) -> SnapshotSource:
+def _source(inputs: RunInputs, run_module: RunModule, info: ClusterState, token: Options) -> SnapshotSource:
     """Return which stored snapshot to fetch, and on which host. A standby is preferred, as the file needs disk space.
 
     `rebuilt` means that this is a new cluster, so `latest` must be a snapshot of the lost one. The proof is that the
@@ -167,12 +167,12 @@ def _source(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, token: 
     """
     snapshot = inputs.variables.text("holdfast_restore_from")
     snapshot_keys = inputs.variables.path("holdfast_restore_shares_file")
-    nodes = [node for node in info.get("nodes", ()) if node["reachable"]]
-    nodes.sort(key=lambda node: node["is_leader"])
+    nodes = [node for node in info.nodes if node.reachable]
+    nodes.sort(key=lambda node: node.is_leader)
     hosts = []
     for node in nodes:
         for host, member in inputs.members.items():
-            if member.url == node["url"] and host in inputs.play_hosts:
+            if member.url == node.url and host in inputs.play_hosts:
                 hosts.append(host)
     rebuilt = False
     if choice.asks_for_newest(snapshot) and snapshot_keys:

@@ -68,7 +68,7 @@ def _stored_outside_play(inputs: RunInputs, run_module: RunModule) -> dict[str, 
         return {}
     info = raft_info(run_module, probe=False, tolerate=True, url=[member.url for member in absent])
     # Without the membership, preflight.py refuses the join.
-    stored = {member["node_id"]: member["address"] for member in info.get("members", ())}
+    stored = {member.node_id: member.address for member in info.members}
     return {member.host: stored.get(member.node_id, "") for member in absent}
 
 
@@ -133,7 +133,7 @@ def _advice(inputs: RunInputs, run_module: RunModule, moved: list[str], joining:
 def _voters(inputs: RunInputs, run_module: RunModule) -> list[str]:
     """Return the inventory's voters, except those that the leader lists without a vote, as after a failed join."""
     info = raft_info(run_module, probe=False, tolerate=True)
-    without_vote = {member["node_id"] for member in info.get("members", ()) if not member["voter"]}
+    without_vote = {member.node_id for member in info.members if not member.voter}
     return [host for host, member in inputs.members.items() if not (member.non_voter or member.node_id in without_vote)]
 
 

@@ -13,9 +13,10 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
-from ....module_utils._base.results import ClusterInfo, Preflight
+from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.models import LEARNER, NON_VOTER
 from ....module_utils._cluster.raft.mixed_versions import RENAMED_IN, breaks_heartbeats
+from ....module_utils._features.status.state import ClusterState
 from ..._plan import command_line
 from ..._plan.modules import RunModule
 from ..._plan.run_inputs import RunInputs
@@ -56,7 +57,7 @@ def check(inputs: RunInputs, run_module: RunModule, preflight: Preflight, starti
         begins_to_mix = not condition and not breaks_heartbeats(preflight["versions"])
         if begins_to_mix and _removes_servers(inputs, preflight, info):
             raise RaftError(f"Nothing was changed, because {cleanup_warning}")
-        leader_versions = [node["version"] for node in info["nodes"] if node["is_leader"]] or leader_versions
+        leader_versions = [node.version for node in info.nodes if node.is_leader] or leader_versions
     if cleanup_warning:
         inputs.warn(f"{condition}{cleanup_warning}")
     if join_warning := _join_warning(inputs, preflight, leader_versions):
@@ -89,9 +90,9 @@ def _non_voters(inputs: RunInputs, preflight: Preflight) -> dict[str, bool]:
     return is_non_voter
 
 
-def _removes_servers(inputs: RunInputs, preflight: Preflight, info: ClusterInfo) -> bool:
+def _removes_servers(inputs: RunInputs, preflight: Preflight, info: ClusterState) -> bool:
     """Return whether autopilot would remove a follower that sends no heartbeats."""
-    settings = info["autopilot"]
+    settings = info.autopilot
     is_non_voter = _non_voters(inputs, preflight)
     if len(is_non_voter or inputs.members) == 1 or not settings.get("cleanup_dead_servers"):
         return False
@@ -99,14 +100,14 @@ def _removes_servers(inputs: RunInputs, preflight: Preflight, info: ClusterInfo)
     return not is_protected
 
 
-def _cleanup_warning(inputs: RunInputs, preflight: Preflight, info: ClusterInfo) -> str:
+def _cleanup_warning(inputs: RunInputs, preflight: Preflight, info: ClusterState) -> str:
     """Return the warning about cleanup_dead_servers, or "" if it is off or the leader has no followers."""
     if len(_non_voters(inputs, preflight) or inputs.members) == 1:
         return ""
-    settings = info["autopilot"]
+    settings = info.autopilot
     if "cleanup_dead_servers" not in settings:
         unreadable = f"{SETTINGS_PATH} cannot be read. The policy holdfast-members grants that"
-        return _not_checked(info["membership_error"] or unreadable)
+        return _not_checked(info.membership_error or unreadable)
     if not settings["cleanup_dead_servers"]:
         return ""
 

@@ -41,7 +41,7 @@ def _may_lead_to(inputs: RunInputs, run_module: RunModule, url: str, host: str) 
     other_endpoints = [endpoint(member.url) for name, member in inputs.members.items() if name != host]
     if endpoint(url) in other_endpoints or _stops_listening(inputs, url, host):
         return False
-    states = [node["port_state"] for node in leaders.statuses(run_module, [url])]
+    states = [node.port_state for node in leaders.statuses(run_module, [url])]
     if "silent" in states or "unreachable" in states:
         return False
     # The port of a stopped server is closed at each of its addresses.

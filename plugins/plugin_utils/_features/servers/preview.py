@@ -8,13 +8,11 @@ from __future__ import annotations
 
 from ....module_utils._base.errors import NothingChanged, RaftError
 from ....module_utils._base.products import version_numbers
-from ....module_utils._base.results import ClusterInfo
-from ....module_utils._cluster.models import Node
 from ....module_utils._features.servers import installation
+from ....module_utils._features.status.state import ClusterState
 from ..._plan.modules import RunModule, membership_symptoms, raft_info
 from ..._plan.plan import ModuleResult, Plan
 from ..._plan.run_inputs import RunInputs
-from ..status.evidence import from_mapping
 from ..status.show import as_message
 from . import shrink, version_change
 from .options import server_versions
@@ -25,8 +23,8 @@ def preview(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResu
     leavers = inputs.servers(host for host in inputs.leavers if host not in inputs.wanted)
     urls = [member.url for member in (*inputs.members.values(), *leavers.values())]
     info = raft_info(run_module, probe=False, url=list(dict.fromkeys(urls)))
-    if not info["members"]:
-        raise RaftError(f"The membership cannot be read: {info['membership_error']}", *membership_symptoms(info))
+    if not info.members:
+        raise RaftError(f"The membership cannot be read: {info.membership_error}", *membership_symptoms(info))
 
     removals = shrink.leaving(info, map(vars, inputs.members.values()), map(vars, leavers.values()), only=False)
     joining = [host for host in inputs.wanted if host not in removals.called]
@@ -49,9 +47,9 @@ def preview(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ModuleResu
     return {"summary": summary, "reported": {"changes": changes}}
 
 
-def _changed_versions(inputs: RunInputs, info: ClusterInfo) -> str:
+def _changed_versions(inputs: RunInputs, info: ClusterState) -> str:
     """Return the old and the new version, or "" if they are equal. Raise RaftError if the new one cannot follow."""
-    nodes = [from_mapping(Node, node) for node in info["nodes"] if node["initialized"]]
+    nodes = [node for node in info.nodes if node.initialized]
     product = installation.kind_to_install(server_versions(inputs), nodes)
     if others := sorted({node.product for node in nodes} - {product, ""}):
         raise NothingChanged(

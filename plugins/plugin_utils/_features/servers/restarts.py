@@ -14,7 +14,7 @@ import typing as t
 
 from ....module_utils._base import symptoms
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.results import ClusterInfo
+from ....module_utils._features.status.state import ClusterState
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import ModuleResult, kept
 from ..._plan.run_inputs import RunInputs
@@ -49,9 +49,9 @@ def _undoable(inputs: RunInputs, restarting: t.Sequence[str]) -> list[str]:
     return [*changed_by_interrupted_run, *changing[:-1]]
 
 
-def dead_mounts(info: ClusterInfo) -> list[str]:
+def dead_mounts(info: ClusterState) -> list[str]:
     """Return the mounts that serve nothing. Only a leader runs their plugins."""
-    return [mount["path"] for mount in info["observed"]["dead_mounts"]]
+    return [mount.path for mount in info.observed.dead_mounts]
 
 
 def check_mounts(_inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
@@ -70,10 +70,10 @@ def plan_rollback(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> 
     error = str(inputs.result["msg"])
     stepping_down = inputs.result["stepping_down"]
     info = raft_info(run_module, probe=False)
-    serves = info["members"] or info["observed"]["membership_status"] == http.HTTPStatus.FORBIDDEN
+    serves = info.members or info.observed.membership_status == http.HTTPStatus.FORBIDDEN
     # A server that fails as the leader may give leadership back.
     has_timed_out = symptoms.TIMED_OUT in rescued_symptoms(inputs)
-    came_back = stepping_down and has_timed_out and not (info["sealed"] or info["not_answering"])
+    came_back = stepping_down and has_timed_out and not (info.sealed or info.not_answering)
     if serves and not came_back and not inputs.result.get("checking_mounts"):
         raise RaftError(error)
     message = (

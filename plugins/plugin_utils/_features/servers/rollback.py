@@ -32,7 +32,7 @@ def locate(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult
     configured = url(inspection.get("api_addr") or address)
     # The unseal keys go there, so the address must be verified by TLS.
     if not is_same_url(configured, address) and configured.startswith("https://"):
-        if address in raft_info(run_module, url=[address, configured], probe=False)["not_answering"]:
+        if address in raft_info(run_module, url=[address, configured], probe=False).not_answering:
             address = configured
     error = inputs.result.get("error", "")
     if inspection.get("keeps_change"):

@@ -10,17 +10,16 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep
-from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.text import assignment
-from ....module_utils._cluster.models import ClusterView, Node, Server
+from ....module_utils._cluster.models import ClusterView
 from ....module_utils._cluster.raft import removal
+from ....module_utils._features.status.state import ClusterState
 from ..._ansible.result_channel import warning_line
 from ..._plan import command_line
 from ..._plan.modules import RunModule, membership_symptoms, raft_info
 from ..._plan.plan import Plan
 from ..._plan.run_inputs import RETIRED, RunInputs
 from ..status import leaders
-from ..status.evidence import from_mapping
 from . import departures, firewall, replacement
 from .plan import Departures, ShrinkPlan
 
@@ -43,8 +42,8 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
             raise leaders.two_leaders_error(rivals)
     with replacement.explained(inputs, run_module):
         info = raft_info(run_module, probe=False, url=urls)
-        if not info["members"]:
-            raise RaftError(f"The membership cannot be read: {info['membership_error']}", *membership_symptoms(info))
+        if not info.members:
+            raise RaftError(f"The membership cannot be read: {info.membership_error}", *membership_symptoms(info))
     removals = leaving(info, map(vars, inputs.members.values()), map(vars, leavers.values()), only=bool(inputs.removed))
     if rivals and removals.leave:  # The old side still lists the recovered servers, but not the other way round.
         raise leaders.two_leaders_error(rivals)
@@ -55,9 +54,9 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     leaving_servers = departures.find(inputs, run_module, info, removals)
     responding = [server["name"] for server in leaving_servers["servers"] if server["is_alive"]]
     check_unnamed(inputs, info, removals, responding)
-    if len(removals.stay) < 2 and len(info["members"]) > 2 and inputs.variables.text("holdfast_confirm") != inputs.name:
+    if len(removals.stay) < 2 and len(info.members) > 2 and inputs.variables.text("holdfast_confirm") != inputs.name:
         raise RaftError(
-            f"Of the {len(info['members'])} members of the cluster {inputs.name} only {''.join(removals.stay)} would "
+            f"Of the {len(info.members)} members of the cluster {inputs.name} only {''.join(removals.stay)} would "
             "be left, so that one lost disk would cost all data. Nothing was changed; to confirm, set "
             f"{assignment('confirm', inputs.name)}"
         )
@@ -65,7 +64,7 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
     wiped = list(leavers) if wipes else []
     replaced = [] if wipes else _replaced_hosts(inputs, leaving_servers)
     steps_by_warning = _not_wiped(inputs, info, removals, [*wiped, *replaced])
-    staying = [member["node_id"] for member in info["members"] if member["node_id"] not in removals.leave]
+    staying = [member.node_id for member in info.members if member.node_id not in removals.leave]
     # A wanted server may be in the middle of its join.
     staying += [member.node_id for member in inputs.members.values()]
     rules = firewall.removal(inputs, [*inputs.wanted, *leavers], staying)
@@ -86,11 +85,11 @@ def shrink(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> ShrinkPlan:
 
 
 def check_unnamed(
-    inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, responding: t.Iterable[str] = ()
+    inputs: RunInputs, info: ClusterState, removals: removal.RemovalPlan, responding: t.Iterable[str] = ()
 ) -> None:
     """Raise RaftError unless each member that would leave only because the inventory lacks it is known to be dead."""
     alive = set(responding)
-    alive.update(member["node_id"] for member in info["members"] if member.get("healthy") is not False)
+    alive.update(member.node_id for member in info.members if member.healthy is not False)
     names = ", ".join(node_id for node_id in removals.unnamed if node_id in removals.leave and node_id in alive)
     if names:
         raise RaftError(
@@ -100,8 +99,8 @@ def check_unnamed(
         )
 
 
-def _removes_leader(info: ClusterInfo, removals: removal.RemovalPlan) -> bool:
-    return any(member.get("state") == "leader" for member in info["members"] if member["node_id"] in removals.leave)
+def _removes_leader(info: ClusterState, removals: removal.RemovalPlan) -> bool:
+    return any(member.leader for member in info.members if member.node_id in removals.leave)
 
 
 def _replaced_hosts(inputs: RunInputs, leaving_servers: Departures) -> list[str]:
@@ -143,14 +142,14 @@ def _still_listed(inputs: RunInputs, replaced: list[str]) -> str:
 
 
 def _not_wiped(
-    inputs: RunInputs, info: ClusterInfo, removals: removal.RemovalPlan, done: list[str]
+    inputs: RunInputs, info: ClusterState, removals: removal.RemovalPlan, done: list[str]
 ) -> dict[str, NextStep]:
     """Map a warning for each removed member that this run does not stop or wipe to the command that does.
 
     The hosts in `done` need none.
     """
     hosts = {node_id: host for host, node_id in removals.called.items()}
-    addresses = {member["node_id"]: member["address"] for member in info["members"]}
+    addresses = {member.node_id: member.address for member in info.members}
     if inputs.service:
         consequence = "its service was not stopped"
     else:
@@ -174,14 +173,13 @@ def _not_wiped(
     return steps
 
 
-def leaving(info: ClusterInfo, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
+def leaving(info: ClusterState, wanted: Members, going: Members, only: bool = False) -> removal.RemovalPlan:
     """Work out which members leave if the `wanted` servers stay and the `going` servers are removed.
 
-    `info` is the result of raft_info. If `only` is true, members that the inventory does not name stay.
+    If `only` is true, members that the inventory does not name stay.
     """
-    servers = [from_mapping(Server, row) for row in info["members"]]
-    nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
-    return removal.leaving(ClusterView(tuple(servers)), nodes, _removal_hosts(wanted), _removal_hosts(going), only)
+    nodes = {node.url: node for node in info.nodes}
+    return removal.leaving(ClusterView(tuple(info.members)), nodes, _removal_hosts(wanted), _removal_hosts(going), only)
 
 
 def _removal_hosts(members: Members) -> list[removal.Host]:

@@ -10,7 +10,6 @@ from ....module_utils._base.errors import NothingChanged
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Preflight
 from ....module_utils._features.status import namespace_probe, namespaces
-from ....module_utils._features.status.evidence import Observation
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.run_inputs import RunInputs
 
@@ -30,7 +29,7 @@ def check_namespaces(inputs: RunInputs, run_module: RunModule, preflight: Prefli
     # Without a leader, such namespaces are sealed already, and the run may be the repair.
     if not (gaining and can_have_seals and preflight["has_leader"]):
         return
-    observed = Observation.from_dict(raft_info(run_module, read_metrics=False, mount_scope="tables")["observed"])
+    observed = raft_info(run_module, read_metrics=False, mount_scope="tables").observed
     changes_member = any(inspection["has_data"] for inspection in gaining)
     if not changes_member and not any(probe.serves_reads for probe in observed.probes.values()):
         return  # The new servers only do what the members do.

@@ -14,9 +14,9 @@ import typing as t
 from ....module_utils._base import durable, ephemeral
 from ....module_utils._base.address import have_common_url
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.results import NodeStatus
 from ....module_utils._cluster.backup import history, names, record
 from ....module_utils._cluster.backup.history import Lineage
+from ....module_utils._cluster.models import Node
 from ..._plan import members, restore_record
 from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult
@@ -70,9 +70,9 @@ def location(inputs: RunInputs) -> tuple[str, str]:
     return os.path.split(f"{inputs.paths.snapshots}/{name}")
 
 
-def read_nodes(run_module: RunModule) -> list[NodeStatus]:
+def read_nodes(run_module: RunModule) -> list[Node]:
     """Return the servers' statuses, or none. A database can be dumped while its servers are down."""
-    return list(raft_info(run_module, probe=False, tolerate=True, timeout=5).get("nodes", ()))
+    return list(raft_info(run_module, probe=False, tolerate=True, timeout=5).nodes)
 
 
 def running_cluster_id(run_module: RunModule) -> str:
@@ -93,7 +93,7 @@ def recorded(run_module: RunModule) -> Recorded | None:
     )
 
 
-def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[NodeStatus]) -> Current:
+def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[Node]) -> Current:
     """Ask the cluster for its history, and remember the result, because a restore replaces the cluster's record."""
     cluster_id = cluster_id_of(nodes)
     if inputs.in_database or not cluster_id:
@@ -108,7 +108,7 @@ def current(inputs: RunInputs, run_module: RunModule, nodes: t.Sequence[NodeStat
     return result
 
 
-def find(inputs: RunInputs, nodes: t.Sequence[NodeStatus], in_cluster: Recorded | None) -> Current:
+def find(inputs: RunInputs, nodes: t.Sequence[Node], in_cluster: Recorded | None) -> Current:
     """Return the history that follows from the cluster's record, cluster.json and the controller's snapshots."""
     cluster_id = cluster_id_of(nodes)
     recorded_lineage = in_cluster.lineage if in_cluster else None
@@ -147,9 +147,7 @@ def find(inputs: RunInputs, nodes: t.Sequence[NodeStatus], in_cluster: Recorded 
     return Current(derived, doubt=doubt)  # The snapshot job knows better.
 
 
-def _record_or_memory(
-    inputs: RunInputs, nodes: t.Sequence[NodeStatus], in_cluster: Recorded, remembered: Lineage
-) -> Current:
+def _record_or_memory(inputs: RunInputs, nodes: t.Sequence[Node], in_cluster: Recorded, remembered: Lineage) -> Current:
     """Choose the current history, if the controller remembers one that the cluster's record does not have.
 
     After a restore, the record is out of date, and the controller is right. After a discarded failover test, the record
@@ -176,7 +174,7 @@ def _record_or_memory(
 
 
 def _from_files(
-    inputs: RunInputs, nodes: t.Sequence[NodeStatus], memory: members.Members | None, is_other_side: bool
+    inputs: RunInputs, nodes: t.Sequence[Node], memory: members.Members | None, is_other_side: bool
 ) -> Current | None:
     """Derive the history of a cluster that has no record from the files on the controller.
 
@@ -259,14 +257,14 @@ def _inventory_servers(inputs: RunInputs) -> set[str]:
     return {url.rstrip("/") for url in inputs.api()["url"]}
 
 
-def _active_servers(nodes: t.Sequence[NodeStatus]) -> set[str]:
+def _active_servers(nodes: t.Sequence[Node]) -> set[str]:
     """Return the API addresses of the leader and its followers."""
-    leaders = [node for node in nodes if node.get("is_leader")]
-    addresses = {node.get("leader_address") for node in leaders} - {"", None}
-    return {node["url"] for node in nodes if node in leaders or node.get("leader_address") in addresses}
+    leaders = [node for node in nodes if node.is_leader]
+    addresses = {node.leader_address for node in leaders} - {"", None}
+    return {node.url for node in nodes if node in leaders or node.leader_address in addresses}
 
 
-def _is_other_side(memory: members.Members, nodes: t.Sequence[NodeStatus]) -> bool:
+def _is_other_side(memory: members.Members, nodes: t.Sequence[Node]) -> bool:
     """Return whether the leader is none of the recorded servers, and none of them follows it."""
     urls = _active_servers(nodes)
     return bool(urls) and not have_common_url(urls, memory.servers)
@@ -363,7 +361,7 @@ def record_ancestors(inputs: RunInputs, cluster_id: str, lineage: Lineage, with_
 
 
 def stored_descendants(
-    inputs: RunInputs, nodes: t.Sequence[NodeStatus], job_record: record.Record | None
+    inputs: RunInputs, nodes: t.Sequence[Node], job_record: record.Record | None
 ) -> tuple[dict[str, str], str]:
     """Return where snapshots of later histories are stored, by history, and any doubt about the current one.
 

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The evidence for a playbook's diagnosis: the result of raft_info, the inventory and the hosts' reports."""
+"""The evidence for a playbook's diagnosis: the cluster's state, the inventory and the hosts' reports."""
 
 from __future__ import annotations
 
@@ -16,13 +16,13 @@ from ansible.errors import AnsibleError
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.hcl import means_true
-from ....module_utils._base.results import ClusterInfo, HostInfo, NextStart
+from ....module_utils._base.results import HostInfo, NextStart
 from ....module_utils._cluster import audit
 from ....module_utils._cluster.backup import record
-from ....module_utils._cluster.models import Node
 from ....module_utils._features.status.connections import can_test, cluster_url
-from ....module_utils._features.status.evidence import Controller, Evidence, Expected, Observation
+from ....module_utils._features.status.evidence import Controller, Evidence, Expected
 from ....module_utils._features.status.host_report import HostReport
+from ....module_utils._features.status.state import ClusterState
 from ....module_utils._host.configuration import standby_reads
 from ....module_utils._host.facts import certificates
 from ....module_utils._host.pki import rotation
@@ -39,14 +39,14 @@ LEADER_NEEDS = ("audit_devices", "plugin_trial", "plugins")
 
 
 def gather(
-    inputs: RunInputs, info: ClusterInfo, plan: Plan, with_reports: bool = False, successors: t.Collection[str] = ()
+    inputs: RunInputs, info: ClusterState, plan: Plan, with_reports: bool = False, successors: t.Collection[str] = ()
 ) -> Evidence:
     """Return the evidence about the servers that `info` describes.
 
     The registered results of raft_host_info are used only in the playbook status or with `with_reports`, because they
     may be outdated otherwise. The hosts in `successors` have just tried their audit devices and plugins.
     """
-    nodes = {node["url"]: from_mapping(Node, node) for node in info["nodes"]}
+    nodes = {node.url: node for node in info.nodes}
     members = [member for member in plan["members"].values() if member["url"] in nodes]
     days = None
     if inputs.variables.has("holdfast_certificate_days"):
@@ -58,7 +58,7 @@ def gather(
     retired_leaders = status_plan.get("retired_leaders", ())
     leaving_hosts = [host for host in inputs.leavers if host in inputs.hostvars]
     retired = inputs.servers(inputs.leavers) if retired_leaders else {}
-    observed = Observation.from_dict(info["observed"])
+    observed = info.observed
     controller = Controller(
         audit_devices=_audit_devices(inputs) if observed.is_audit_denied else {},
         active_zone=inputs.active_zone,

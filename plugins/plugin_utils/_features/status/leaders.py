@@ -10,7 +10,7 @@ import typing as t
 
 from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
-from ....module_utils._base.results import NodeStatus, Preflight
+from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.raft.split_brain import describe_rivals, rival_leaders, still_lost
 from ....module_utils._features.status import reading
@@ -18,12 +18,11 @@ from ..._plan import members
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
 from ..._plan.run_inputs import RunInputs
-from .evidence import from_mapping
 
 STATUS_TIMEOUT_S = 3
 
 
-def statuses(run_module: RunModule, urls: t.Iterable[str], timeout: int = STATUS_TIMEOUT_S) -> list[NodeStatus]:
+def statuses(run_module: RunModule, urls: t.Iterable[str], timeout: int = STATUS_TIMEOUT_S) -> list[Node]:
     """Return the status of the server at each address."""
     return run_module(reading.read_statuses, url=list(urls), timeout=timeout, **ANONYMOUS)
 
@@ -35,7 +34,7 @@ def read_nodes(inputs: RunInputs, run_module: RunModule, hosts: t.Iterable[str])
         host_of.setdefault(api_address(host, inputs.hostvars[host]), host)
     if not host_of:
         return {}
-    return {host_of[status["url"]]: from_mapping(Node, status) for status in statuses(run_module, host_of)}
+    return {host_of[node.url]: node for node in statuses(run_module, host_of)}
 
 
 def rivals(inputs: RunInputs, run_module: RunModule, hosts: t.Iterable[str]) -> list[str]:

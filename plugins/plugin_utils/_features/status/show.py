@@ -21,7 +21,6 @@ from ansible.errors import AnsibleError
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep, printed
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
-from ....module_utils._base.results import ClusterInfo
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.raft.standbys import HEALTH_LAG_S
 from ....module_utils._features.status import audit
@@ -30,6 +29,7 @@ from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.finding import Finding, Shell
 from ....module_utils._features.status.reading import has_newer_format
 from ....module_utils._features.status.rules import diagnose
+from ....module_utils._features.status.state import ClusterState
 from ....module_utils._host.probing import Check
 from ....module_utils._http.proxy.connect import has_routes
 from ..._actions.controller import HOME_KEY, with_api_defaults
@@ -73,7 +73,10 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     The playbook repeats this step after it has read the logs of `log_hosts`, or has let `successor_hosts` try their
     audit devices and plugins. In the second case, `info` saves another reading of the cluster's state.
     """
-    info = _known_state(inputs, plan) or _serving(inputs, run_module, plan)
+    return _summarize(inputs, run_module, plan, _known_state(inputs, plan) or _serving(inputs, run_module, plan))
+
+
+def _summarize(inputs: RunInputs, run_module: RunModule, plan: StatusPlan, info: ClusterState) -> ModuleResult:
     # After a removal, the shell file may name a host that has left.
     has_shell = os.path.isfile(inputs.paths.environment)
     writes_shell = inputs.playbook.builds or (inputs.playbook.removes_servers and has_shell)
@@ -158,14 +161,14 @@ def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleRe
     }
     result["needs_no_tasks"] = not plan.get("checks_policies") and not any(result[key] for key in NEED_TASKS)
     if successor_hosts and not result["log_hosts"] and not tried_hosts:
-        result["info"] = info
+        result["info"] = dataclasses.asdict(info)
     if not plan.get("nothing_due") and outage(evidence):
         result["timed_out_at"] = time.time()  # The closing check does not wait a second time.
     if problems:
         causes = "; ".join(problem.cause for problem in problems)
         advice = f". {next_steps[0].as_sentence()}" if next_steps else ""
         result["fault"] = f"cluster {inputs.name}: {causes}{advice}"
-    if info["initialized"]:
+    if info.initialized:
         result["ansible_stats"] = _workflow_stats(info)
     return result
 
@@ -188,12 +191,13 @@ def _unchecked(inputs: RunInputs, plan: StatusPlan, evidence: Evidence, tried_ho
     return [*checks, *leader_needs.unread_returned(inputs)]
 
 
-def _known_state(inputs: RunInputs, plan: StatusPlan) -> ClusterInfo | None:
+def _known_state(inputs: RunInputs, plan: StatusPlan) -> ClusterState | None:
     """Return the cluster's state if this run has read it since its last change. Reading it again is slow."""
     if plan.get("nothing_due"):
-        return plan["info"]
+        return ClusterState.from_dict(plan["info"])
     if inputs.result.get("tried_hosts"):  # The step is repeated only to add what those hosts have found.
-        return t.cast("ClusterInfo | None", inputs.registered(inputs.play_hosts[0]).summary.get("info"))
+        fields = inputs.registered(inputs.play_hosts[0]).summary.get("info")
+        return ClusterState.from_dict(fields) if fields else None
     return None
 
 
@@ -208,13 +212,14 @@ def refreshed(inputs: RunInputs, run_module: RunModule, plan: Plan, shown: Varia
         info = read_cluster(inputs, run_module, read_metrics=False)
     except RaftError:  # The run has succeeded, and must print its report.
         return shown
-    current_plan = t.cast(StatusPlan, {**plan, "info": info, "nothing_due": True})
+    current_plan = t.cast(StatusPlan, {**plan, "nothing_due": True})
     reports = {
         "has_logs": shown["has_logs"],
         "tried_hosts": shown.get("tried_hosts", []),
         "wrote_shell": bool(shown["shell"]),
     }
-    current = show(dataclasses.replace(inputs, result=reports), run_module, current_plan)
+    with CHANNEL.summarising():
+        current = _summarize(dataclasses.replace(inputs, result=reports), run_module, current_plan, info)
     if current["key_fault"]:
         raise RaftError(current["key_fault"])
     return {**current, "shell": shown["shell"]}  # The playbook has written the shell file in between.
@@ -273,7 +278,7 @@ def _new_findings(inputs: RunInputs, findings: t.Sequence[Finding], commands: Sh
     return lines or ["the full diagnosis, as in the playbook status, finds nothing else"]
 
 
-def _serving(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ClusterInfo:
+def _serving(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ClusterState:
     """Wait until the cluster serves requests, and return its state. Do not wait if too few servers are unsealed.
 
     Raise RaftError after the timeout, unless the closing check follows and reports it.
@@ -288,10 +293,10 @@ def _serving(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ClusterInf
     raise changes.timeout_error(inputs.name, [cause], changes.of_run(inputs, plan))
 
 
-def _with_settled_health(inputs: RunInputs, run_module: RunModule, plan: Plan, info: ClusterInfo) -> ClusterInfo:
+def _with_settled_health(inputs: RunInputs, run_module: RunModule, plan: Plan, info: ClusterState) -> ClusterState:
     """Return `info`, or a later state if autopilot or a seal migration may still lag behind this run's changes."""
 
-    def is_settled(state: ClusterInfo) -> bool:
+    def is_settled(state: ClusterState) -> bool:
         evidence = gather(inputs, state, plan)
         is_migrating = any(node.is_leader and node.migrates for node in evidence.nodes)
         return not is_migrating and not any(finding.rule in LAGGING_RULES for finding in diagnose(evidence))
@@ -354,33 +359,33 @@ def seal_key_options(stored: key_summary.StoredKeys) -> Options:
     return {"seal_key_file": stored.seal_key or None, "previous_seal_key_file": stored.previous_seal_key or None}
 
 
-def _seal_type(info: ClusterInfo) -> str:
-    return next((node["seal_type"] for node in info["nodes"] if node["initialized"] and node["seal_type"]), "")
+def _seal_type(info: ClusterState) -> str:
+    return next((node.seal_type for node in info.nodes if node.initialized and node.seal_type), "")
 
 
-def due_reminders(inputs: RunInputs, info: ClusterInfo, has_new_keys: bool = False) -> reminders.Reminders:
+def due_reminders(inputs: RunInputs, info: ClusterState, has_new_keys: bool = False) -> reminders.Reminders:
     backups = key_summary.backups(stored_keys(inputs), _seal_type(info))
-    return reminders.find_due(inputs, backups, cluster_id_of(info["nodes"]), has_new_keys)
+    return reminders.find_due(inputs, backups, cluster_id_of(info.nodes), has_new_keys)
 
 
-def report_keys(inputs: RunInputs, run_module: RunModule, info: ClusterInfo) -> tuple[list[str], str]:
+def report_keys(inputs: RunInputs, run_module: RunModule, info: ClusterState) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     stored = stored_keys(inputs)
     lines = []
-    if inputs.playbook.builds and not any(node["migrates"] for node in info["nodes"]):
+    if inputs.playbook.builds and not any(node.migrates for node in info.nodes):
         lines += key_summary.after_migration(inputs.disabled_seals, _seal_type(info))
-    if not inputs.playbook.proves_keys or inputs.check_mode or not info["initialized"]:
+    if not inputs.playbook.proves_keys or inputs.check_mode or not info.initialized:
         return lines, ""
     proofs = {"failed": True, "msg": "the cluster has no leader, or its CA is not here"}
     # The leader may be outside the group, such as a retired host.
-    has_leader = any(node["is_leader"] for node in info["nodes"]) or info.get("observed", {}).get("leader")
+    has_leader = any(node.is_leader for node in info.nodes) or info.observed.leader
     if has_leader and inputs.paths.certificates.known:
         proofs = run_module("raft_keys_info", tolerate=True, **seal_key_options(stored))
     verdict, error = key_summary.verdict(stored, proofs, held_by_others=inputs.leave_sealed)
     return [*verdict, *lines], error
 
 
-def read_cluster(inputs: RunInputs, run_module: RunModule, **options: t.Any) -> ClusterInfo:
+def read_cluster(inputs: RunInputs, run_module: RunModule, **options: t.Any) -> ClusterState:
     """Read the cluster's state. Without the CA the servers cannot be verified, so no token is sent."""
     if inputs.paths.certificates.known:
         return raft_info(run_module, **options)
@@ -460,10 +465,10 @@ def _shell(inputs: RunInputs, plan: Plan, product: Product) -> str:
     return texts[0]
 
 
-def _workflow_stats(info: ClusterInfo) -> ModuleResult:
+def _workflow_stats(info: ClusterState) -> ModuleResult:
     """Return the statistics that AWX passes to the later jobs of a workflow."""
     data = {
-        "holdfast_result_leader": info["leader"],
-        "holdfast_result_members": [member["node_id"] for member in info["members"]],
+        "holdfast_result_leader": info.leader,
+        "holdfast_result_members": [member.node_id for member in info.members],
     }
     return {"data": data, "per_host": False, "aggregate": False}  # Otherwise a second playbook appends to them.

@@ -11,14 +11,13 @@ import functools
 import os
 
 from ....module_utils._base.errors import KeyStoreError
-from ....module_utils._base.results import ClusterInfo
 from ....module_utils._cluster import client_variables
 from ....module_utils._cluster.raft.removed_servers import read_removed
 from ....module_utils._cluster.seal import pgp
 from ....module_utils._cluster.seal.key_sources import from_file
 from ....module_utils._features.status import audit
 from ....module_utils._features.status.connections import cluster_url
-from ....module_utils._features.status.evidence import Observation
+from ....module_utils._features.status.state import ClusterState
 from ....module_utils._host.probing import Check
 from ..._plan.inventory.hosts import api_address
 from ..._plan.modules import ANONYMOUS, RunModule
@@ -44,17 +43,17 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
     info = read_cluster(
         inputs, run_module, status_timeout=None if has_own_timeout else STATUS_TIMEOUT_S, read_snapshot=True, **keys
     )
-    entries: StatusPlan = {"info": info, "nothing_due": True}
+    entries: StatusPlan = {"info": dataclasses.asdict(info), "nothing_due": True}
     if retired := [host for host in inputs.leavers if host not in inputs.wanted]:
-        leader_urls = [node["url"] for node in info["nodes"] if node["is_leader"]]
+        leader_urls = [node.url for node in info.nodes if node.is_leader]
         leading = [host for host, member in inputs.members.items() if member.url in leader_urls]
         rivals = leaders.rivals(inputs, run_module, [*leading, *retired])
         entries["retired_leaders"] = [host for host in rivals if host in retired]
         entries["retired_states"] = _retired_states(inputs, run_module, info, retired)
-    job_record = Observation.from_dict(info["observed"]).snapshots
-    entries["descendants"], entries["history_doubt"] = histories.stored_descendants(inputs, info["nodes"], job_record)
+    job_record = info.observed.snapshots
+    entries["descendants"], entries["history_doubt"] = histories.stored_descendants(inputs, info.nodes, job_record)
     unproven = []
-    if proofs := info.get("stored_keys"):
+    if proofs := info.stored_keys:
         entries["wrong_keys"] = key_summary.wrong_keys(stored, proofs, inputs.leave_sealed)
         unproven = key_summary.unproven(stored, proofs)
     if not stored.shares:
@@ -74,9 +73,9 @@ def status(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> StatusPlan:
     return entries
 
 
-def _retired_states(inputs: RunInputs, run_module: RunModule, info: ClusterInfo, retired: list[str]) -> dict[str, str]:
+def _retired_states(inputs: RunInputs, run_module: RunModule, info: ClusterState, retired: list[str]) -> dict[str, str]:
     """Return the state of the server on each retired host that is no longer a member."""
-    observed = Observation.from_dict(info["observed"])
+    observed = info.observed
     if observed.view is None:
         return {}
     member_urls = {*inputs.api()["url"], *(member.api_address for member in observed.view.servers)}

@@ -13,6 +13,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.overrides import CHECKS
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import present
 from ansible_collections.holdfast.raft.plugins.module_utils._features.servers import installation, preflight
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.state import ClusterState
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki, raft_info
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -127,11 +128,12 @@ def test_the_cluster_state_is_returned_when_there_is_nothing_to_do(build: Build)
         {"url": result["urls_to_call"], "ca_cert": build.ca, "token_file": str(build.keys), "read_metrics": False},
     )
     assert result["nothing_due"]
-    for found in (result["info"], info):  # These depend on the moment of the call.
+    described = raft_info.describe(ClusterState.from_dict(json.loads(json.dumps(result["info"]))))
+    for found in (described, info):  # These depend on the moment of the call.
         del found["observed"]["time"]
         for node in found["nodes"]:
             del node["clock_offset"]
-    assert json.loads(json.dumps(result["info"])) == {name: value for name, value in info.items() if name != "changed"}
+    assert json.loads(json.dumps(described)) == info
     build.pending("n2")
     assert "info" not in build.run()
 

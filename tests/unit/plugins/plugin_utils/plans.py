@@ -17,7 +17,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarati
     find_step,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.step_refusals import on_all_paths
-from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import as_returned, named
 
 HOSTS: dict[str, dict[str, t.Any]] = {name: {} for name in ("n1", "n2", "n3")}
 HOME = "/home/ada"
@@ -128,4 +128,4 @@ class Servers:
         found = found.pop(0) if isinstance(found, list) else found
         if isinstance(found, RaftError):
             raise found
-        return found["nodes"] if name == "statuses" else found
+        return as_returned(name, found)

@@ -292,8 +292,8 @@ class NodeTask:
             with contextlib.suppress(RaftError):  # Then no other server vouches for the certificate.
                 nodes = self.host.ask_cluster(read_statuses, connection)
         for node in nodes:
-            if node["clock_offset"] is not None:
-                offsets[host_of[node["url"]]] = node["clock_offset"]
+            if node.clock_offset is not None:
+                offsets[host_of[node.url]] = node.clock_offset
         is_overridden = overrides.CONTROLLER_CLOCK.name in overridden_checks(self._run_variables())
         if warning := clocks.check({options["tls_cert_src"] or "certificate": period}, offsets, is_overridden):
             self.warn(warning)

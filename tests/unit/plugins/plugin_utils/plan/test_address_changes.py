@@ -11,7 +11,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import addresses
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
 
 ALIASES = {"holdfast_node_instance": "i#"}
 
@@ -106,9 +106,7 @@ def test_a_failed_build_restores_the_stored_certificate(tmp_path, inspection, ag
 )
 def test_a_server_is_found_after_its_rollback(configured, silent, expected):
     run = run_inputs(hosts={"n1": {"_holdfast_node_seen": {"api_addr": configured}}}, result={"host": "n1"})
-    located = step("build", "locate_rolled_back")(
-        run, lambda _name, **_options: {"not_answering": silent}, run.described()
-    )
+    located = step("build", "locate_rolled_back")(run, Servers(raft_info={"not_answering": silent}), run.described())
     assert (located["url"], located["url_of"]) == (expected, {"n1": expected})
 
 

@@ -33,7 +33,7 @@ def test_the_tasks_environment_applies_only_during_the_call(lab, tmp_path):
     info = run_for_step(
         action, {}, reading.read_cluster, url=params["url"], token_command=["sh", "-c", "echo $OWN_TOKEN"]
     )
-    assert [member["node_id"] for member in info["members"]] == ["n1"]
+    assert [member.node_id for member in info.members] == ["n1"]
     assert ("OWN_TOKEN" in os.environ, os.getcwd()) == (False, directory)
 
 
@@ -46,7 +46,7 @@ def test_only_a_command_runs_in_the_playbooks_directory(lab, tmp_path):
     (tmp_path / "own-token").write_text(cluster.token)
     options = {"url": params["url"], "ca_cert": params["ca_cert"], "token_command": ["sh", "-c", "cat own-token"]}
     directory, info = run_for_step(action_with(tmp_path), {}, read_cluster, **options)
-    assert [member["node_id"] for member in info["members"]] == ["n1"]
+    assert [member.node_id for member in info.members] == ["n1"]
     assert directory == os.getcwd()
 
 
@@ -55,7 +55,7 @@ def test_a_proxy_in_the_tasks_environment_is_used_only_on_request(lab, tmp_path)
     action = action_with(tmp_path, https_proxy="http://127.0.0.1:1", no_proxy="", NO_PROXY="")
     for use_proxy in (False, True):
         (node,) = run_for_step(action, {}, reading.read_statuses, **params, use_proxy=use_proxy)
-        assert node["reachable"] != use_proxy
+        assert node.reachable != use_proxy
 
 
 @pytest.mark.parametrize("error", [RaftError, OSError, ValueError])

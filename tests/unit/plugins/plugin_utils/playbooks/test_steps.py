@@ -38,6 +38,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 
 @pytest.mark.parametrize(
@@ -651,7 +652,7 @@ def test_keys_that_a_server_still_needs_are_kept(tmp_path, server, variables, er
     node = {"url": URLS[2], "initialized": True, "sealed": False, **server}
 
     def run_module(_module, url, **_options):
-        return {"nodes": [node] if node["url"] in url else []}
+        return state_of({"nodes": [node] if node["url"] in url else []})
 
     run = run_inputs("clean", holdfast_home=str(tmp_path), **variables)
     with expecting(error):

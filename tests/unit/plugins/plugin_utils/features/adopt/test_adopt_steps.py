@@ -327,7 +327,7 @@ def test_only_some_differences_can_be_accepted(name, direction, accepted, is_all
 
 
 def serving(*dead_mounts):
-    observed = {"dead_mounts": [{"path": path} for path in dead_mounts]}
+    observed = {"dead_mounts": [{"path": path, "type": "kv", "error": ""} for path in dead_mounts]}
     return {**members(*ALL), "observed": observed, "not_answering": []}
 
 

@@ -15,6 +15,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.run_inputs imp
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 
 def both(place: pathlib.Path, of_old: dict[str, t.Any] | None = None, **given: t.Any) -> tuple[RunInputs, RunInputs]:
@@ -134,7 +135,7 @@ def test_a_damaged_log_does_not_hide_a_server(tmp_path: pathlib.Path) -> None:
 
 def test_a_member_outside_the_inventory_is_refused(tmp_path: pathlib.Path) -> None:
     assert "could not be stopped" in rules.cluster_error(
-        both(tmp_path)[0], {"members": [{"node_id": "o1"}, {"node_id": "o2"}]}
+        both(tmp_path)[0], state_of({"members": [{"node_id": "o1"}, {"node_id": "o2"}]})
     )
 
 

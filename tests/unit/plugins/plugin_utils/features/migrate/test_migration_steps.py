@@ -24,8 +24,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.re
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.migrate.server_work import NewCluster
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory import paths
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
-from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import as_returned, named
 
 STEPS = ("plan", "save", "restore", "unseal", "prove", "settle", "release", "end")
 READING = ("raft_info", "raft_keys_info", "migration_check")
@@ -233,8 +233,8 @@ class World:
             raise RaftError(found["msg"], *symptoms.of_result(found))
         if module == "read_new_cluster":
             return NewCluster(**found)
-        if module == "statuses":
-            return found["nodes"]
+        if module in ("raft_info", "statuses"):
+            return as_returned(module, found)
         return found.get(RESULTS.get(module), found)
 
     @staticmethod
@@ -384,10 +384,10 @@ def test_a_move_is_proven_and_happens_once(tmp_path, target, restored):
     assert world.run()["migrated_hosts"] == world.new.hosts
     assert (world.changed, {name.split()[1] for name, _options in world.calls}) == (False, {"raft_info"})
     moved = {"migrated_hosts": world.new.hosts}
-    last_plan = step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": [{}]}, moved)
+    last_plan = step("migrate", "plan_token")(world.planned(), Servers(raft_info={"members": [{}]}), moved)
     assert (last_plan["has_token"], last_plan["migrated_hosts"]) == (True, world.new.hosts)
     with pytest.raises(RaftError, match="The data has moved, but holdfast cannot be read with its token"):
-        step("migrate", "plan_token")(world.planned(), lambda *_module, **_options: {"members": []}, {})
+        step("migrate", "plan_token")(world.planned(), Servers(raft_info={"members": []}), {})
 
 
 def interrupted(tmp_path, prepare=lambda _world: None, target="holdfast", **variables):
@@ -720,7 +720,7 @@ def test_a_repeated_run_examines_the_new_cluster_again(tmp_path):
         ({"old raft_info": {"sealed": ["old2"]}}, "legacy must be in service"),
         ({"new raft_info": {"not_answering": ["new2"]}}, "holdfast must be in service"),
         ({"new raft_info": {"members": []}}, "holdfast cannot be read"),
-        ({"old raft_info": {"nodes": [{"cluster_id": "a"}, {"cluster_id": "b"}]}}, "must have exactly their hosts"),
+        ({"old raft_info": {"nodes": [{"cluster_id": name, "sealed": False} for name in "ab"]}}, "exactly their hosts"),
         ({"old raft_keys_info": STATIC}, "has the seal static, and the new one shamir"),
         (
             {"old raft_keys_info": STATIC, "new raft_keys_info": {**STATIC, "seal_key_id": "two"}},

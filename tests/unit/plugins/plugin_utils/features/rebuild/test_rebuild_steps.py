@@ -22,7 +22,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.guards import (
     record_owners,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
-from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import as_returned, named
 
 SNAPSHOT = {"product": "holdfast", "seal_type": "shamir", "secret_shares": 2, "secret_threshold": 2}
 NEWEST = "holdfast-1a2b3c4d-20200102T000000Z.snap"
@@ -50,7 +50,7 @@ def rebuild(tmp_path, monkeypatch):
 
 
 def phases(run, snapshot=None, accepts=False):
-    servers = Servers(raft_snapshot=SNAPSHOT | (snapshot or {}), raft_info={"members": ["n1"] * accepts})
+    servers = Servers(raft_snapshot=SNAPSHOT | (snapshot or {}), raft_info={"members": [{}] * accepts})
     return step("rebuild", "plan_phases")(run, servers, step("rebuild", "plan")(run, servers, {}))["rebuild"]
 
 
@@ -140,7 +140,7 @@ def test_a_resumed_rebuild_repeats_the_restarts_of_the_takeover(rebuild, tmp_pat
     write(tmp_path, {"unfinished-rebuild/keys.json": "saved"})
     of_retired_host = {"nodes": [{"initialized": False}]}
     statuses = [of_retired_host, {"nodes": [{"product": "OpenBao", "seal_type": seal_type}] * 2}]
-    servers = Servers(raft_snapshot=SNAPSHOT, raft_info={"members": ["n1"]}, statuses=statuses)
+    servers = Servers(raft_snapshot=SNAPSHOT, raft_info={"members": [{}]}, statuses=statuses)
     planned = step("rebuild", "plan_phases")(rebuild(has_data=True), servers, {"restored_file": "a.snap"})
     assert (planned["rebuild"]["phases"], planned["reloading"]) == (["finish"], reloading)
 
@@ -184,7 +184,7 @@ def test_no_old_server_may_respond_at_a_known_address(rebuild, tmp_path, host, s
 
     def run_module(module, url=(), **options):
         nodes = [old_server] if old_server["url"] in url else []
-        return nodes if named(module, options)[0] == "statuses" else {**SNAPSHOT, "nodes": nodes}
+        return as_returned(named(module, options)[0], {**SNAPSHOT, "nodes": nodes})
 
     for overrides in ({}, OVERRIDES):
         with expecting("The old cluster still answers" if is_refused else ""):
@@ -367,7 +367,7 @@ def test_the_snapshot_must_fit_the_inventory(rebuild, variables, snapshot, error
 
 @pytest.mark.parametrize(
     ("with_own_token", "with_saved_token", "error"),
-    [([], [], ""), (["n1"], [], "the old cluster's data"), ([], ["n1"], "the old cluster's data")],
+    [([], [], ""), ([{}], [], "the old cluster's data"), ([], [{}], "the old cluster's data")],
 )
 def test_only_the_empty_cluster_is_overwritten(rebuild, with_own_token, with_saved_token, error):
     servers = Servers(raft_info=[{"members": with_own_token}, {"members": with_saved_token}])

@@ -23,6 +23,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 STATIC = {"holdfast_seal": {"static": {}}}
 KEYS = ("secrets/init.json", "secrets/seal.key", "secrets/previous.seal.key")
@@ -259,7 +260,7 @@ def running(is_leader=True):
 def test_a_playbook_that_can_change_the_keys_proves_them(home, playbook):
     def report(shares, info, **variables):
         return show.report_keys(
-            home.plan(playbook, **variables), Servers(raft_keys_info={**PROOFS, "shares": shares}), info
+            home.plan(playbook, **variables), Servers(raft_keys_info={**PROOFS, "shares": shares}), state_of(info)
         )
 
     home.add("secrets/init.json")

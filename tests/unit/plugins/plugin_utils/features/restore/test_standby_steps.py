@@ -104,7 +104,7 @@ def test_a_takeover_restarts_all_servers_with_the_leader_last_or_none(report, re
     ],
 )
 def test_clusters_that_a_takeover_must_restart(product, seal_type, count, expected):
-    assert keeps_cluster_keys([{"product": product, "seal_type": seal_type}] * count) is expected
+    assert keeps_cluster_keys([Node(URLS[0], product=product, seal_type=seal_type)] * count) is expected
 
 
 @pytest.mark.parametrize(

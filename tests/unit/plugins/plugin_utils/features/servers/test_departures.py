@@ -18,7 +18,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
     run_inputs,
     step,
 )
-from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import run_target
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import run_target, state_of
 
 NO_LOGIN = {"_hf_reached": {"unreachable": True, "msg": "ada@n3: Permission denied (publickey)."}}
 LOGIN = {"_hf_reached": {"ping": "pong"}}
@@ -191,7 +191,7 @@ def test_a_standby_of_a_restored_copy_is_not_sealed(lab, cluster):
 @pytest.mark.parametrize(("is_member", "expected"), [(True, {}), (False, {"n3": "reading"})])
 def test_status_asks_a_retired_host_that_is_no_member(lab, cluster, is_member, expected):
     shrink = Shrink(lab, cluster, {}, check_mode=is_member)
-    info = shrink.module("raft_info", probe=False)
+    info = state_of(shrink.module("raft_info", probe=False))
     assert status._retired_states(shrink.run, shrink.module, info, ["n3"]) == expected
     assert sealed(lab) == []
 

@@ -69,7 +69,8 @@ def test_rules_that_a_member_may_need_are_not_pruned() -> None:
     hosts, info = inspected(managed=True), members(*ALL, "unlisted")
     assert built(hosts, {})["pruning"] == ALL
     assert built(hosts, {"postponed_restarts": ["n2"]})["pruning"] == built(hosts, {}, limit=["n1"])["pruning"] == []
-    assert "unlisted" in built(hosts, {"info": info})["firewall"]["keep"]
+    unchanged = {"nothing_due": True, "roles": dict.fromkeys([*ALL, "unlisted"], "voter")}
+    assert "unlisted" in built(hosts, unchanged)["firewall"]["keep"]
     found = shrink.shrink(run_inputs("shrink", holdfast_remove="n3"), Servers(raft_info=info), {})
     assert (set(found["firewall"]["keep"]), found["pruning"]) == ({"n1", "n2", "unlisted"}, ["n1", "n2"])
 

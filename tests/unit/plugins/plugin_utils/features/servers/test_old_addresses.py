@@ -9,6 +9,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import address
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import nodes_of
 
 OLD = "https://192.0.2.11:8200"
 REFUSAL = r"n1 would lack 192\.0\.2\.11\. Nothing was changed\. First add .*_alt_names \(IP:192\.0\.2\.11 for n1\)"
@@ -29,7 +30,7 @@ def plan(inputs, port_state="open"):
 
     def run_module(module, **options):
         if options.get("url") == [OLD]:
-            return [{"url": OLD, "port_state": port_state}]
+            return nodes_of([{"url": OLD, "port_state": port_state}])
         return servers(module, **options)
 
     return step(inputs.playbook.name, "plan")(inputs, run_module, {})

@@ -31,7 +31,7 @@ def test_the_error_says_to_grow_first(playbook, leader_urls, message):
     def run_module(module, **options):
         if named(module, options)[0] != "statuses":
             raise RaftError(ERROR, HAS_KEYS)
-        return [Node(url, initialized=True, is_leader=True).as_dict() for url in leader_urls]
+        return [Node(url, initialized=True, is_leader=True) for url in leader_urls]
 
     with pytest.raises(RaftError, match=message):
         step(playbook, "plan")(run_inputs(playbook, groups={"holdfast_retired": ["n3"]}), run_module, {})

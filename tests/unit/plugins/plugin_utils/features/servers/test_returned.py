@@ -26,7 +26,7 @@ def wait(rounds, playbook="build", unsealed=("n1", "n2"), **variables):
     def run_module(_name, **_options):
         states = rounds[min(len(polls), len(rounds) - 1)]
         polls.append(states)
-        return [Node(url, initialized=True, **state).as_dict() for url, state in zip(URLS, states)]
+        return [Node(url, initialized=True, **state) for url, state in zip(URLS, states)]
 
     plan = {"before": {"unsealed": list(unsealed)}}
     return step(playbook, "wait_for_returned")(run_inputs(playbook, **variables), run_module, plan), len(polls)

@@ -27,6 +27,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     evidence,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, run_step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 NAMES = ["n1", "n2", "n3"]
 CHANGED = {"changed": True}
@@ -439,7 +440,7 @@ def test_the_wait_of_the_summary_is_not_repeated(pauses):
 
 def test_the_summary_leaves_an_outage_to_the_closing_check():
     run, planned = begin("restore", HEALTHY, result={"check_follows": True})
-    assert show._serving(run, Servers(raft_info=NO_ELECTION), planned) == NO_ELECTION
+    assert show._serving(run, Servers(raft_info=NO_ELECTION), planned) == state_of(NO_ELECTION)
     with pytest.raises(RaftError, match=r"no leader.*replaced the data"):
         show._serving(dataclasses.replace(run, result={}), Servers(raft_info=NO_ELECTION), planned)
 
@@ -481,8 +482,8 @@ def test_the_summary_of_a_change_waits_for_autopilot(playbook, waits):
     lagging = cluster(n3={"member": {"healthy": False}})
     run, planned = begin(playbook, HEALTHY)
     servers = Servers(raft_info=[lagging, lagging, HEALTHY])
-    assert show._serving(run, servers, planned) == (HEALTHY if waits else lagging)
-    assert show._serving(run, Servers(raft_info=lagging), planned) == lagging
+    assert show._serving(run, servers, planned) == state_of(HEALTHY if waits else lagging)
+    assert show._serving(run, Servers(raft_info=lagging), planned) == state_of(lagging)
 
 
 @pytest.mark.parametrize(
@@ -498,7 +499,7 @@ def test_the_summary_of_a_change_waits_for_autopilot(playbook, waits):
 def test_runs_that_end_the_warning_of_an_unfinished_restore(tmp_path, playbook, before, planned, remains):
     run, planned = begin(playbook, before, planned, holdfast_snapshot_dir=str(tmp_path))
     restore_record.write(run, restore_record.Attempt("a.snap", "", "", [], needs_warning=True))
-    assert bool(show.gather(run, HEALTHY, planned).controller.unfinished_restore) is remains
+    assert bool(show.gather(run, state_of(HEALTHY), planned).controller.unfinished_restore) is remains
     run_step(run, "check_result", planned, Servers(raft_info=HEALTHY))
     assert restore_record.is_unfinished(run) is remains
 

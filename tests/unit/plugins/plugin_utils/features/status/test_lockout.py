@@ -14,6 +14,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rul
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.show import hosts_to_inspect
 from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import URL, evidence
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 BEHIND = {"probe": {"behind": True}}
 N1, N2, N3 = (f"10.0.0.{number}:8201" for number in (1, 2, 3))
@@ -83,4 +84,4 @@ def test_a_failed_run_names_the_lockout(read_error, message):
     hosts["n1"]["_hf_host"] = {"log": [failed(N3)]}
     run = run_inputs(hosts=hosts, result={"fault": "timed out", "inspecting": list(hosts)})
     with pytest.raises(RaftError, match=message):
-        step("build", "fail")(run, mock.Mock(return_value=info, side_effect=read_error), run.described())
+        step("build", "fail")(run, mock.Mock(return_value=state_of(info), side_effect=read_error), run.described())

@@ -7,6 +7,7 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import reminders, show
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 FILES = ("secrets/init.json", "pki/ca.key", "pki/ca.pem", "old-keys/first.keys.json", "old-keys/second.keys.json")
 EVERYTHING = ["init.json", "ca.key", "old-keys"]
@@ -23,7 +24,7 @@ def home(tmp_path):
 def remind(home, succeeds=True, seal_type="shamir", cluster_id="a", has_new_keys=False, **variables):
     """Return the names that a run says to back up. Record them if it succeeds."""
     info = {"nodes": [{"initialized": True, "seal_type": seal_type, "cluster_id": cluster_id}]}
-    due = show.due_reminders(run_inputs(holdfast_home=str(home), **variables), info, has_new_keys)
+    due = show.due_reminders(run_inputs(holdfast_home=str(home), **variables), state_of(info), has_new_keys)
     if succeeds and due.fingerprints:
         run = run_inputs(holdfast_home=str(home), result={"fingerprints": due.fingerprints}, **variables)
         reminders.record(run, None, {})

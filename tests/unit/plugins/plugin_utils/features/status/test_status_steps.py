@@ -108,7 +108,7 @@ def test_wrong_keys_fail_status_and_a_restore(lab, cluster, tmp_path):
 
 def test_no_token_goes_to_servers_that_cannot_be_verified(lab, cluster, tmp_path):
     (tmp_path / "pki" / "ca.pem").unlink()
-    assert shown(lab, tmp_path)["info"]["initialized"]
+    assert shown(lab, tmp_path)["info"]["nodes"][0]["initialized"]
     assert cluster.authorized == []
 
 

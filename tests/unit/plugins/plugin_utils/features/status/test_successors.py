@@ -28,6 +28,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.clusters import (
     evidence,
 )
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import state_of
 
 ALL = ["n2", "n3", "n1"]
 SOCKET = {"audit_devices": {"a/": {"type": "socket", "options": {}}}}
@@ -361,7 +362,7 @@ def test_the_closing_report_adds_the_hosts_trials_without_reading_the_cluster_ag
     run = Run("rolling_restart", SOCKET, tried(REFUSED), restarting=["n3"])
     first = run.show()
     run.inputs.hostvars["n1"]["_hf_summary"] = first
-    with mock.patch.object(show, "read_cluster", return_value=run.info) as read_cluster:
+    with mock.patch.object(show, "read_cluster", return_value=state_of(run.info)) as read_cluster:
         lines = run.show(first["successor_hosts"])["summary"]
         assert not read_cluster.called
         assert any(line.startswith("problem: n3 at") for line in lines)
@@ -372,7 +373,7 @@ def test_the_closing_report_adds_the_hosts_trials_without_reading_the_cluster_ag
 @pytest.mark.parametrize(("observed", "is_tried"), [(FILE, False), (SOCKET, True), (PLUGIN, True)])
 def test_an_unchanged_run_tries_only_what_it_does_not_install(observed, is_tried):
     run = Run("rolling_restart", observed, {}, restarting=[])
-    run.plan.update(nothing_due=True, info=run.info)
+    run.plan.update(nothing_due=True, info=dataclasses.asdict(state_of(run.info)))
     assert bool(run.show()["successor_hosts"]) == is_tried
 
 

@@ -12,6 +12,7 @@ import pytest
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import KINDS
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.finding import Shell
 from ansible_collections.holdfast.raft.plugins.module_utils._features.status.rules import diagnose
+from ansible_collections.holdfast.raft.plugins.module_utils._features.status.state import ClusterState
 from ansible_collections.holdfast.raft.plugins.module_utils._host.probing import Check, denied
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status.summary import Run, lines, next_steps
@@ -163,11 +164,7 @@ ROWS: dict[str, tuple[dict[str, t.Any], dict[str, t.Any], list[str], list[str]]]
 def test_the_summary_reports_the_state_and_next_steps(name: str) -> None:
     facts, known, said, commands = ROWS[name]
     run, found = Run("prod", **known), evidence(**facts)
-    info = {
-        "nodes": [node.as_dict() for node in found.nodes],
-        "initialized": any(node.initialized for node in found.nodes),
-        "not_answering": [node.url for node in found.nodes if not node.reachable],
-    }
+    info = ClusterState(found.nodes)
     text = "\n".join(lines(info, run, found, diagnose(found)))
     assert all(part in text for part in said), text
     assert len(text.splitlines()) <= 8
@@ -177,7 +174,7 @@ def test_the_summary_reports_the_state_and_next_steps(name: str) -> None:
 
 def test_status_prints_the_commands_that_the_host_has_reported() -> None:
     found = evidence(n3={**REMOVED, "report": {"commands": {"stop": "supervisor stop"}, "data_dir": "/data"}})
-    steps = next_steps({"initialized": True}, Run("prod", diagnoses=True), diagnose(found), Shell(str))
+    steps = next_steps(ClusterState(found.nodes), Run("prod", diagnoses=True), diagnose(found), Shell(str))
     assert [step.command.split()[:2] for step in steps] == [["supervisor", "stop"], ["(cd", "/data"], ["build"]]
 
 
@@ -252,5 +249,5 @@ def test_the_next_step_names_the_servers_own_command(
     monkeypatch.setenv("PATH", str(tmp_path))
     client = show._client(run_inputs(holdfast_node_prefix=str(tmp_path)), KINDS[product])
     run = Run("prod", environment="/env", client=client, program=KINDS[product].program)
-    (step,) = next_steps({"initialized": True, "nodes": []}, run, [], Shell(str))
+    (step,) = next_steps(ClusterState(evidence().nodes), run, [], Shell(str))
     assert step.as_line().startswith(f". /env{hint}")

@@ -24,7 +24,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.ro
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_playbook
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
-from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named
+from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named, nodes_of
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
 HOLDFAST = Package("holdfast.tar", "0.4.0", [])
@@ -296,7 +296,7 @@ def test_an_address_with_another_protocol_than_the_listener_is_refused(address, 
 def test_a_users_play_asks_the_other_servers_for_the_time(tmp_path, other_offset, override, warning):
     task = new_task(hostvars={"n1": {}, "n2": {}}, ansible_play_hosts_all=["n1", "n2"], holdfast_override=override)
     task.host.execute.side_effect = [{"needs_clock_check": True, "time": time.time() - 3600}, {}]
-    task.host.ask_cluster.return_value = [{"url": "https://n2:8200", "clock_offset": other_offset}]
+    task.host.ask_cluster.return_value = nodes_of([{"url": "https://n2:8200", "clock_offset": other_offset}])
     options = {**issued(tmp_path / "pki", "DNS:n1"), "api_addr": "https://n1:8200"}
     if warning:
         run(task, **options)
