@@ -59,6 +59,7 @@ from ansible.errors import AnsibleError
 from ansible.plugins.callback import CallbackBase
 from ansible.template import Templar
 
+from ..plugin_utils._ansible import run_state
 from ..plugin_utils._ansible.task_results import Result, error_of, is_action, is_ours, message_lines, name_of
 
 POLL_INTERVAL_S = 0.2
@@ -305,7 +306,7 @@ def _delegate(host: t.Any, task: t.Any) -> str:
     if not VARIABLE.fullmatch(task.delegate_to):
         return UNKNOWN_DELEGATE
     try:
-        variables = task.get_variable_manager().get_vars(play=task.get_play(), host=host, task=task)
+        variables = run_state.variable_manager(task).get_vars(play=task.get_play(), host=host, task=task)
         return str(Templar(loader=task.get_loader(), variables=variables).template(task.delegate_to))
     except AnsibleError:  # For example, it depends on a loop's item.
         return UNKNOWN_DELEGATE

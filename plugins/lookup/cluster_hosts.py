@@ -57,13 +57,13 @@ import pathlib
 import re
 import typing as t
 
-from ansible import context
 from ansible.errors import AnsibleLookupError
 from ansible.inventory.manager import InventoryManager, split_host_pattern
 from ansible.module_utils.common.yaml import yaml_load
 from ansible.plugins.lookup import LookupBase
 from ansible.release import __version__
 
+from ..plugin_utils._ansible import run_state
 from ..plugin_utils._ansible.bytecode import use_cache
 from ..plugin_utils._ansible.versions import cache_vars_file
 
@@ -109,7 +109,7 @@ def _planned(hostvars: t.Mapping[str, t.Any], group: t.Sequence[str], key: str) 
     for host in group:
         if host_plan := hostvars[host].get("holdfast_plan"):
             plans.append(host_plan)
-    start_task = context.CLIARGS.get("start_at_task")
+    start_task = run_state.cli_option("start_at_task")
     if (
         not plans
         and start_task
@@ -163,7 +163,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         from ..plugin_utils._plan.inventory.values import absolute
 
         if path := absolute(self._templar.template(variables.get(result_file.VARIABLE))):
-            result = result_file.RunResult(check_mode=bool(context.CLIARGS.get("check")))
+            result = result_file.RunResult(check_mode=bool(run_state.cli_option("check")))
             result.add_error(error)
             with contextlib.suppress(RaftError):  # The refusal matters more.
                 result.write(path)
@@ -180,13 +180,13 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         groups: dict[str, list[str]] = play_variables.get("groups") or {}
         group = group_of(groups, terms[0])
         if key := kwargs.get("planned"):
-            if any(map(context.CLIARGS.get, LISTS)):
+            if any(map(run_state.cli_option, LISTS)):
                 return [group]
             if "hostvars" not in play_variables:  # No play has had a host yet, so there is no plan.
                 return [NO_HOSTS]
             return [_planned(play_variables["hostvars"], groups.get(group, []), key)]
         wanted = [group, *(name for name in terms[1:] if name in groups)]
-        if context.CLIARGS.get("syntax"):
+        if run_state.cli_option("syntax"):
             return [",".join(wanted)]
         # An error here would end the whole run, even if tags or a condition skip the play.
         is_own_play = pathlib.Path(self._loader.get_basedir()).resolve().is_relative_to(PLAYBOOKS.resolve())

@@ -328,8 +328,7 @@ class JoinModule(MaskingModule):
     It does so before validation errors, the invocation or the log can reveal them.
     """
 
-    def _load_params(self) -> None:
-        super()._load_params()
+    def mask_further_secrets(self) -> None:
         module_base.mask(self, secrets_in(self.params.get("auto_join")))
 
 

@@ -64,9 +64,13 @@ class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no
 
     argument_spec: Spec
 
+    def mask_further_secrets(self) -> None:
+        """Mask the secrets that are only a part of an option. A module that has some overrides this."""
+
     def _load_params(self) -> None:
         """Prepare the arguments for Ansible's validation, which decides what is masked."""
         super()._load_params()
+        self.mask_further_secrets()
         spec = self.argument_spec
         if error := nested_list_error(spec, self.params):
             self.params.clear()

@@ -10,7 +10,6 @@ Before ansible-core 2.19, every string is a template unless it is marked as unsa
 from __future__ import annotations
 
 import contextlib
-import dataclasses
 import itertools
 import json
 import os
@@ -25,30 +24,7 @@ from ansible.vars import plugins as vars_plugins
 from ...module_utils._base import ansible_yaml, secret_files
 from ...module_utils._base.errors import KeyStoreError
 from . import vault_files
-
-
-@dataclasses.dataclass(frozen=True)
-class Template:
-    """A string that Ansible is to evaluate. Braces in any other string are data."""
-
-    text: str
-
-
-@dataclasses.dataclass(frozen=True)
-class Encrypted:
-    """A value with the tag !vault."""
-
-    ciphertext: str
-
-
-@dataclasses.dataclass(frozen=True)
-class Withheld:
-    """A value that has no form in which it may be copied, such as one from an encrypted file.
-
-    Within one process, equal values have the same `fingerprint`.
-    """
-
-    fingerprint: int = dataclasses.field(default=0, repr=False)
+from .written_values import Encrypted, Template, Withheld
 
 
 def variables_of(hostvars: t.Any, loader: t.Any, host: str) -> dict[str, t.Any]:

@@ -12,7 +12,9 @@ import typing as t
 
 from ansible import constants
 from ansible.module_utils.common.text.converters import to_text
+from ansible.playbook.play_context import PlayContext
 from ansible.plugins.action import ActionBase
+from ansible.plugins.loader import connection_loader
 
 
 def run_command(action: ActionBase, command: str) -> dict[str, t.Any]:
@@ -106,6 +108,11 @@ def task_variables(task: t.Any, hostvars: t.Any, host: str) -> t.Any:
 
 def is_in_role(task: t.Any) -> bool:
     return task._role is not None
+
+
+def new_ssh_connection() -> t.Any:
+    """Return Ansible's SSH plugin, with no options and no task."""
+    return connection_loader.get("ansible.builtin.ssh", PlayContext(), None)
 
 
 def plugin_name(plugin: t.Any) -> str:

@@ -13,11 +13,10 @@ import shutil
 import sys
 import typing as t
 
-from ansible import context
 from ansible.parsing.dataloader import DataLoader
-from ansible.parsing.splitter import parse_kv
 
 from ...module_utils._base.text import PLAYBOOK_COMMAND
+from .._ansible import run_state
 from . import login_options
 from .inventory.invocation import read_invocation
 from .inventory.values import RunVariables, Variables, absolute
@@ -43,7 +42,7 @@ BY_MAKE = {
 
 def is_imported_dry_run() -> bool:
     """Return whether this run is in check mode, and a playbook of the user's has imported ours."""
-    return bool(context.CLIARGS.get("check") and read_invocation(DataLoader()).directories)
+    return bool(run_state.cli_option("check") and read_invocation(DataLoader()).directories)
 
 
 def command(words: str, playbooks: str, sources: t.Sequence[str], repeated: Variables | None = None) -> str:
@@ -69,8 +68,8 @@ def command(words: str, playbooks: str, sources: t.Sequence[str], repeated: Vari
 def for_another_controller(words: str, variables: RunVariables) -> str:
     """Return a command that names this run's cluster, but none of its files. The user fills in the inventory."""
     chosen = dict(variables.value(REPEATED) or {})
-    for option in context.CLIARGS.get("extra_vars") or ():
-        chosen = {**in_option(str(option)), **chosen}
+    for option in run_state.extra_options():
+        chosen = {**in_option(option), **chosen}
     if group := chosen.get("holdfast_group") or variables.text("holdfast_group"):  # It may come from a file.
         chosen["holdfast_group"] = group
     names = [name for name in ("holdfast_group", "holdfast_cluster_name") if chosen.get(name)]
@@ -133,7 +132,7 @@ def launch(words: str, variables: RunVariables) -> str:
         if option == "--limit":
             inputs.append(f"the limit {value}")
             continue
-        answers = json.loads(value) if value.startswith("{") else parse_kv(value)
+        answers = json.loads(value) if value.startswith("{") else run_state.parse_assignments(value)
         if not set(answers) <= set(LAUNCH_VARIABLES):
             return f"{OUTSIDE_AWX}{for_another_controller(words, variables)}"
         inputs += [f"{variable}={answer}" for variable, answer in answers.items()]
@@ -169,7 +168,7 @@ def options(sources: t.Sequence[str] | None, repeated: Variables | None = None) 
     because others may be secrets. The variables in `repeated` follow them.
     """
     arguments = [("-i", str(source)) for source in sources or ()]
-    for extra_vars in context.CLIARGS.get("extra_vars") or ():
+    for extra_vars in run_state.extra_options():
         for value in _repeatable_values(str(extra_vars)):
             arguments.append(("-e", value))
     for name, value in (repeated or {}).items():

@@ -31,7 +31,6 @@ import sys
 import tempfile
 import typing as t
 
-from ansible import context
 from ansible.errors import AnsibleActionFail, AnsibleLookupError
 from ansible.utils.display import Display
 
@@ -39,6 +38,7 @@ from ...module_utils._base import durable
 from ...module_utils._base.ephemeral import in_execution_environment, is_in_repository
 from ...module_utils._base.waiter import Waiter
 from ...module_utils._host.facts import text_of
+from .._ansible import run_state
 
 POLL_INTERVAL_S = 0.5
 LOCK_TIMEOUT_S = 3600.0  # Longer than the longest build or restore.
@@ -136,7 +136,7 @@ def hold(cluster: str) -> None:
 
     Warn if the lock is unavailable. Do nothing in check mode. Raise AnsibleLookupError if the wait times out.
     """
-    if context.CLIARGS.get("check"):
+    if run_state.cli_option("check"):
         return
     announced = ""
     for _round in Waiter(LOCK_TIMEOUT_S).rounds(POLL_INTERVAL_S):

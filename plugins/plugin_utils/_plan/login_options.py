@@ -12,7 +12,7 @@ import re
 import shlex
 import typing as t
 
-from ansible import context
+from .._ansible import run_state
 
 
 class Need(enum.Flag):
@@ -63,12 +63,12 @@ MAY_HAVE_SECRET = re.compile(r"""sshpass|setenv|command(=|\s)(?![\s='"]*(\S*/)?s
 
 def of_this_run(needs: Need = Need.ALL) -> str:
     """Return the quoted options of this run that serve these `needs`, with a space before each."""
-    if not context.CLIARGS.get("args"):  # Another program that loads the plugins has other options.
+    if not run_state.cli_option("args"):  # Another program that loads the plugins has other options.
         return ""
     defaults = _defaults()
     words = []
     for option in OPTIONS:
-        given = context.CLIARGS.get(option.key)
+        given = run_state.cli_option(option.key)
         if option.need in needs and given and given != defaults[option.key]:
             values = given if isinstance(given, (list, tuple)) else [given]
             words += [option.name if value is True else _printed(option, str(value)) for value in values]

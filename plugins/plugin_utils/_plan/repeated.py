@@ -16,11 +16,9 @@ import json
 import typing as t
 
 import yaml
-from ansible import context
 from ansible.errors import AnsibleError
-from ansible.parsing.splitter import parse_kv
-from ansible.utils.vars import load_extra_vars
 
+from .._ansible import run_state
 from .inventory.extra_vars import MAY_BE_SECRET
 from .inventory.templates import used_names
 from .inventory.values import RunVariables, Variables
@@ -67,7 +65,9 @@ def in_option(option: str) -> dict[str, t.Any]:
     if option.startswith("@"):
         return {}
     try:
-        return dict((yaml.safe_load(option) if option.startswith(("{", "[")) else parse_kv(option)) or {})
+        if option.startswith(("{", "[")):
+            return dict(yaml.safe_load(option) or {})
+        return run_state.parse_assignments(option)
     except (yaml.YAMLError, AnsibleError):  # It may be encrypted.
         return {}
 
@@ -81,7 +81,7 @@ def may_be_secret(name: str, value: t.Any) -> bool:
 
 def with_repeated(variables: RunVariables, action: t.Any, task_vars: Variables) -> RunVariables:
     """Return an action's variables, together with what its printed commands must repeat."""
-    extra_names = load_extra_vars(action._loader)
+    extra_names = run_state.extra_variables(action._loader)
     of_play = action._task.get_play().get_vars()
     imported = {name: value for name, value in of_play.items() if name not in extra_names}
     return variables.overridden(**{REPEATED: of_task(imported, task_vars, action._templar.template)})
@@ -93,8 +93,8 @@ def of_task(imported: Variables, written: Variables, evaluate: t.Callable[[t.Any
     `imported` has the `vars` of the import, and `written` all variables of the task. Both are untemplated.
     """
     of_this_run = dict(imported)
-    for option in context.CLIARGS.get("extra_vars") or ():
-        of_this_run.update(in_option(str(option)))
+    for option in run_state.extra_options():
+        of_this_run.update(in_option(option))
 
     repeated = {}
     for name in (*SELECTING, *WORKING):

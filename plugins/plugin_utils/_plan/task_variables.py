@@ -11,11 +11,10 @@ import functools
 import os
 import typing as t
 
-from ansible import context
 from ansible.parsing.dataloader import DataLoader
-from ansible.utils.vars import load_extra_vars
 
 from ...module_utils._base.errors import RaftError
+from .._ansible import run_state
 from .inventory.extra_vars import refusal, refusal_of
 from .inventory.invocation import read_invocation
 from .inventory.templates import check_templates, used_names
@@ -46,11 +45,11 @@ class TaskVariables:
         An urgent playbook only warns of a name in the inventory, and of a misplaced one.
         """
         hostvars = self.values["hostvars"]
-        run_variables = {**self.import_variables, **load_extra_vars(self.loader)}
+        run_variables = {**self.import_variables, **run_state.extra_variables(self.loader)}
         if error := refusal_of(run_variables, of_all_hosts(hostvars)):
             raise RaftError(error)
-        given = [name for option in context.CLIARGS.get("extra_vars") or () for name in in_option(str(option))]
-        written = {**hostvars.raw_get(self.values["inventory_hostname"]), **run_variables}
+        given = [name for option in run_state.extra_options() for name in in_option(option)]
+        written = {**run_state.raw_variables(hostvars, self.values["inventory_hostname"]), **run_variables}
         if error := refusal(unused_option_errors(given, written)):
             raise RaftError(error)
 
@@ -61,7 +60,7 @@ class TaskVariables:
             if errors and not inputs.playbook.is_urgent:
                 raise RaftError(f"the variables of the host {host}: {refusal(errors)}")
             if inputs.playbook.is_urgent:
-                for warning in [*errors, *role_only_errors(hostvars.raw_get(host))]:
+                for warning in [*errors, *role_only_errors(run_state.raw_variables(hostvars, host))]:
                     self.warn(warning)
         ignored = import_warnings(self.import_variables, (variables for _host, variables in self._of_hosts(hosts)))
         if ignored and not inputs.playbook.is_urgent:
@@ -85,7 +84,9 @@ class TaskVariables:
 
         One evaluation, which takes long for a large configuration, then stands for both hosts.
         """
-        own, other = (self.values["hostvars"].raw_get(name) for name in (self.values["inventory_hostname"], host))
+        own, other = (
+            run_state.raw_variables(self.values["hostvars"], name) for name in (self.values["inventory_hostname"], host)
+        )
         return all(_is_same(own.get(name), other.get(name)) for name in self._config_names)
 
     @functools.cached_property
@@ -95,7 +96,11 @@ class TaskVariables:
 
     def is_from_inventory(self, name: str) -> bool:
         """Return whether a variable is set, but neither with `-e` nor in the import of the playbook."""
-        return name in self.values and name not in self.import_variables and name not in load_extra_vars(self.loader)
+        return (
+            name in self.values
+            and name not in self.import_variables
+            and name not in run_state.extra_variables(self.loader)
+        )
 
     def unseen_settings(self, inputs: RunInputs) -> str:
         """Describe the settings beside the user's playbooks that this playbook does not get, if there are any."""
@@ -119,10 +124,10 @@ class TaskVariables:
         """Yield each host with its variables and the play's. The task itself receives only those of the first host."""
         first_host = self.values["inventory_hostname"]
         hostvars = self.values["hostvars"]
-        of_first_host = hostvars.raw_get(first_host)
+        of_first_host = run_state.raw_variables(hostvars, first_host)
         of_play = {name: value for name, value in self.values.items() if name not in of_first_host}
         for host in hosts:
-            yield host, self.values if host == first_host else {**of_play, **hostvars.raw_get(host)}
+            yield host, self.values if host == first_host else {**of_play, **run_state.raw_variables(hostvars, host)}
 
 
 def _is_same(value: t.Any, other: t.Any) -> bool:

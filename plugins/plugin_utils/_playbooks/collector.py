@@ -10,13 +10,13 @@ import contextlib
 import dataclasses
 import typing as t
 
-from ansible import context
 from ansible.errors import AnsibleError
 from ansible.plugins.callback import CallbackBase
 from ansible.template import Templar
 
 from ...module_utils._base.ephemeral import is_in_repository
 from ...module_utils._base.errors import RaftError
+from .._ansible import run_state
 from .._ansible.result_channel import CHANNEL
 from .._ansible.task_results import Result, error_of, is_ours, name_of
 from .._plan import home_files, result_file
@@ -37,8 +37,8 @@ class Collector(CallbackBase):  # type: ignore[misc]
     def __init__(self) -> None:
         super().__init__()
         CHANNEL.open()
-        self._files_left = len(context.CLIARGS.get("args", ()))  # of the command line
-        self._run = RunResult(check_mode=bool(context.CLIARGS.get("check")))
+        self._files_left = len(run_state.cli_option("args") or ())  # of the command line
+        self._run = RunResult(check_mode=bool(run_state.cli_option("check")))
         self._path = ""
         self._is_our_play = False
         self._cluster = ""
@@ -174,7 +174,7 @@ class Collector(CallbackBase):  # type: ignore[misc]
 def _named_path(playbook: t.Any) -> str:
     """Return the path that the command line or an import names, or "" if only a task can evaluate it."""
     for play in filter(is_ours, playbook.get_plays()):
-        variables = {**play.get_vars(), **play.get_variable_manager().extra_vars}
+        variables = {**play.get_vars(), **run_state.variable_manager(play).extra_vars}
         if result_file.VARIABLE in variables:
             with contextlib.suppress(AnsibleError):
                 templar = Templar(playbook.get_loader(), variables)

@@ -8,6 +8,7 @@ import shlex
 
 import pytest
 import yaml
+from ansible import context
 from ansible.cli.playbook import PlaybookCLI
 from ansible.parsing.splitter import parse_kv
 from framework import ROOT
@@ -31,7 +32,7 @@ RUN = run_inputs(ansible_inventory_sources=INVENTORIES, playbook_dir="/ansible_c
 @pytest.fixture(autouse=True)
 def command_line_of_the_run(monkeypatch):
     monkeypatch.delenv(command_line.LOCAL_MAKE, raising=False)
-    monkeypatch.setattr(command_line.context, "CLIARGS", {"extra_vars": ["holdfast_group=staging"]})
+    monkeypatch.setattr(context, "CLIARGS", {"extra_vars": ["holdfast_group=staging"]})
 
 
 def check_command(text):

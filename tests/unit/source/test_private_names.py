@@ -16,6 +16,8 @@ USUAL_NAMES = {
     "module": "_diff",
     "Python": "_asdict _exit _fields _getframe _replace",
 }
+# These have no underscore, but are no more public.
+UNPROMISED = r"\b(CLIARGS|PlayContext|get_variable_manager|load_extra_vars|parse_kv|raw_get|set_basedir|split_args)\b"
 ALLOWED = set(" ".join(USUAL_NAMES.values()).split())
 
 
@@ -49,3 +51,4 @@ def test_only_one_package_uses_further_private_names():
     paths = [path for path in (ROOT / "plugins").rglob("*.py") if elsewhere.isdisjoint(path.parts)]
     assert paths
     assert {path: names for path in paths if (names := foreign_private_names(path.read_text()))} == {}
+    assert [path for path in paths if re.search(UNPROMISED, path.read_text())] == []

@@ -21,7 +21,7 @@ from ansible.errors import AnsibleError
 from ....module_utils._base import symptoms
 from ....module_utils._base.errors import ProxyError, RaftError, Unreachable
 from ....module_utils._http.proxy.connect import SOCKET_VARIABLE
-from ..._ansible import internals
+from ..._ansible import internals, run_state
 from ..._ansible.task_socket import serve, task_environment
 from ..._plan.inventory.local import WithLocalDefaults
 from ..._plan.inventory.unmanaged import group_of
@@ -74,7 +74,8 @@ def _router(action: t.Any, task_vars: Values) -> Router | None:
     if "hostvars" not in task_vars or action._task.async_val:  # The router would end before such a module.
         return None
     hosts = _hosts(action, task_vars)
-    if VARIABLE not in task_vars and not any(VARIABLE in task_vars["hostvars"].raw_get(host) for host in hosts[1:]):
+    of_others = (run_state.raw_variables(task_vars["hostvars"], host) for host in hosts[1:])
+    if VARIABLE not in task_vars and not any(VARIABLE in variables for variables in of_others):
         return None
     variables = {host: _variables_of(host, action, task_vars) for host in hosts}
     routes = []

@@ -12,8 +12,6 @@ import typing as t
 
 from ansible import constants
 from ansible.errors import AnsibleError
-from ansible.playbook.play_context import PlayContext
-from ansible.plugins.loader import connection_loader
 
 from ....module_utils._base.errors import Unreachable
 from ....module_utils._http.proxy.ssh import Tunnel
@@ -36,7 +34,7 @@ ARGUMENT_OPTIONS = ("ssh_args", "ssh_common_args", "ssh_extra_args")
 
 def log_in(variables: Variables, keywords: t.Mapping[str, t.Any], tunnel: Tunnel) -> None:
     """Start the SSH client of a tunnel, with a host's variables and the task's keywords. Raise Unreachable."""
-    connection = connection_loader.get("ansible.builtin.ssh", PlayContext(), None)
+    connection = internals.new_ssh_connection()
     names = constants.config.get_plugin_vars("connection", internals.plugin_name(connection))
     connection.set_options(
         task_keys={name: value for name, value in keywords.items() if value},

@@ -17,7 +17,7 @@ from ....module_utils._cluster import audit
 from ....module_utils._features.adopt import unit
 from ....module_utils._host.configuration import known_settings
 from ....module_utils._host.configuration.diff import has_secret
-from ..._ansible.as_written import Encrypted, Template
+from ..._ansible.written_values import Encrypted, Template
 from ..._plan.inventory.references import scalars_in
 from ..._plan.inventory.unmanaged import DEFAULT_GROUP, PRODUCT_GROUPS
 from ..._plan.run_inputs import RETIRED

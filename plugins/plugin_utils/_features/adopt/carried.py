@@ -12,7 +12,7 @@ import typing as t
 from ansible import constants
 
 from ....module_utils._host.configuration.diff import has_secret
-from ..._ansible.as_written import Encrypted, Template, Withheld
+from ..._ansible.written_values import Encrypted, Template, Withheld
 from ..._plan.inventory.references import scalars_in, templates_in, used_by, used_names
 from ..._plan.inventory.values import Variables
 from ..._plan.inventory.variables import LOCATION_VARIABLES, known

@@ -14,9 +14,7 @@ import re
 import shlex
 import typing as t
 
-from ansible import context
-from ansible.parsing.splitter import parse_kv, split_args
-
+from ..._ansible import run_state
 from .unknown import misspelling_errors
 from .values import Variables
 from .variables import PREFIX, known, variable_errors
@@ -46,7 +44,7 @@ def refusal(errors: t.Sequence[str]) -> str:
 
 def cut_value_errors() -> list[str]:
     """Return an error message for each option `-e` of this run that has cut one of our values."""
-    errors = [cut_value_error(str(option)) for option in context.CLIARGS.get("extra_vars") or ()]
+    errors = [cut_value_error(option) for option in run_state.extra_options()]
     return list(filter(None, errors))
 
 
@@ -58,7 +56,7 @@ def cut_value_error(option: str) -> str:
         name = assignment.partition("=")[0]
         if not "".join(stray_words).strip(",;") or name not in known():
             continue
-        value = " ".join([parse_kv(assignment)[name], *stray_words]).strip()
+        value = " ".join([run_state.parse_assignments(assignment)[name], *stray_words]).strip()
         lost_part = f'"{" ".join(stray_words)}"'
         if MAY_BE_SECRET.search(name) or "://" in value:
             value = "THE WHOLE VALUE"
@@ -71,7 +69,7 @@ def cut_value_error(option: str) -> str:
 def _assignments(option: str) -> t.Iterator[list[str]]:
     """Yield each NAME=VALUE of an option, followed by the words that were meant as part of its value."""
     current: list[str] = []
-    for word in filter(None, map(str.strip, split_args(option))):
+    for word in filter(None, map(str.strip, run_state.split_words(option))):
         is_further_pair = current and PAIRS.match(current[0]) and not word.startswith((PREFIX, "ansible_"))
         if ASSIGNMENT.match(word) and not is_further_pair:
             if current:

@@ -13,13 +13,12 @@ import dataclasses
 import pathlib
 import typing as t
 
-from ansible import context
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
-from ansible.utils.vars import load_extra_vars
 from jinja2 import StrictUndefined, TemplateError
 from jinja2.sandbox import SandboxedEnvironment
 
+from ..._ansible import run_state
 from ..._ansible.task_results import has_our_playbooks
 
 IMPORT_KEYWORDS = ("import_playbook", "ansible.builtin.import_playbook", "ansible.legacy.import_playbook")
@@ -42,7 +41,7 @@ class Invocation:
 def read_invocation(loader: DataLoader) -> Invocation:
     """Follow the imports of the playbooks on the command line."""
     invocation = Invocation()
-    for name in context.CLIARGS.get("args") or ():
+    for name in run_state.cli_option("args") or ():
         _follow(loader, str(name), pathlib.Path.cwd(), {}, invocation)
     if len(invocation.groups) > 1:
         invocation.is_direct = False
@@ -69,7 +68,7 @@ def _follow(
             import_variables = variables
             if isinstance(entry.get("vars"), dict):
                 import_variables = {**variables, **entry["vars"]}
-            available = {**import_variables, **load_extra_vars(loader), "playbook_dir": own_directory}
+            available = {**import_variables, **run_state.extra_variables(loader), "playbook_dir": own_directory}
             imported = _render(str(entry[keyword]), available)
             leads_to_ours.append(_follow(loader, imported, path.parent, import_variables, invocation))
     if any(leads_to_ours) and own_directory not in invocation.directories:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._ansible.as_written import Template
+from ..._ansible.written_values import Template
 from .templates import referenced_names
 from .values import Variables
 

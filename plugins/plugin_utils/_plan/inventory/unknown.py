@@ -14,6 +14,7 @@ import re
 import typing as t
 
 from ....module_utils._base.ansible_yaml import is_template
+from ..._ansible import run_state
 from . import server_keys
 from .references import scalars_in
 from .values import Variables
@@ -80,10 +81,10 @@ def foreign_variable_warnings(variables: Variables) -> list[str]:
 
 
 def untemplated(hostvars: t.Any, host: str) -> Variables:
-    """Return a host's variables from Ansible's hostvars, or from a plain dictionary."""
+    """Return a host's variables, or none if it is not in the inventory."""
     if host not in hostvars:
         return {}
-    return t.cast(Variables, hostvars.raw_get(host) if hasattr(hostvars, "raw_get") else hostvars[host])
+    return t.cast(Variables, run_state.raw_variables(hostvars, host))
 
 
 def of_all_hosts(hostvars: t.Any) -> t.Iterator[Variables]:

@@ -15,6 +15,7 @@ import typing as t
 from ansible.errors import AnsibleError
 from ansible.parsing.dataloader import DataLoader
 
+from ..._ansible import run_state
 from .templates import referenced_names
 from .values import Variables
 from .variables import PREFIX, RELEASE_VARIABLES, ROLE_ONLY, known, role_only_errors, role_variables
@@ -111,7 +112,7 @@ class UnseenVariables:
         )
 
     def _search_host(self, directory: str, host: str) -> None:
-        visible = self._hostvars.raw_get(host)
+        visible = run_state.raw_variables(self._hostvars, host)
         files = self._read_files(directory, host, visible["group_names"])
         try:
             intended = self._variables_beside(directory, host)
@@ -136,12 +137,8 @@ class UnseenVariables:
 
     def _variables_beside(self, directory: str, host: str) -> dict[str, t.Any]:
         """Ask Ansible for a host's variables in a play in `directory`, so that its own precedence rules apply."""
-        own_directory = self._loader.get_basedir()
-        self._loader.set_basedir(directory)
-        try:
-            return dict(self._hostvars.raw_get(host))
-        finally:
-            self._loader.set_basedir(own_directory)
+        with run_state.playing_in(self._loader, directory):
+            return dict(run_state.raw_variables(self._hostvars, host))
 
     def _read_files(self, directory: str, host: str, groups: t.Sequence[str]) -> dict[str, Variables]:
         """Return the content of each variable file in `directory` that applies to the host."""

@@ -6,6 +6,7 @@ from __future__ import annotations
 from unittest import mock
 
 import pytest
+from ansible import context
 
 from ansible_collections.holdfast.raft.plugins.action import holdfast_node
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ProxyError
@@ -70,7 +71,7 @@ def test_the_variable_is_suggested_where_it_may_help(outcomes, advised):
 
 @pytest.mark.parametrize(("value", "options"), [("ssh", " -e holdfast_proxy=ssh"), ("http://me:secret@p:1", "")])
 def test_a_printed_command_repeats_the_proxy_unless_it_has_a_password(monkeypatch, value, options):
-    monkeypatch.setattr(command_line.context, "CLIARGS", {"extra_vars": [f"holdfast_proxy={value}"]})
+    monkeypatch.setattr(context, "CLIARGS", {"extra_vars": [f"holdfast_proxy={value}"]})
     assert command_line.options([]) == options
 
 

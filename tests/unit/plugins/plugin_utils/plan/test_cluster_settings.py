@@ -9,7 +9,7 @@ import types
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.written_values import Template
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import cluster_settings
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.task_variables import TaskVariables
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import all_playbooks, find_playbook

@@ -3,6 +3,7 @@
 
 import jinja2
 import pytest
+from ansible import context
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import command_line, repeated
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
@@ -26,7 +27,7 @@ INSTALLED = "/usr/share/ansible_collections/holdfast/raft/playbooks"
 )
 def test_only_the_local_cluster_is_given_make_targets(monkeypatch, environment, words, ending):
     monkeypatch.delenv("MAKELEVEL", raising=False)
-    monkeypatch.setattr(command_line.context, "CLIARGS", {})
+    monkeypatch.setattr(context, "CLIARGS", {})
     for name, value in environment.items():
         monkeypatch.setenv(name, value)
     assert command_line.command(words, INSTALLED, ["hosts.yml"]).endswith(ending)
@@ -77,13 +78,13 @@ def test_a_job_names_the_template_and_the_answers(words, running_template, remed
 def test_a_command_repeats_what_selects_the_cluster_and_no_secret(
     monkeypatch, imported, extra_vars, inventory, expected
 ):
-    monkeypatch.setattr(command_line.context, "CLIARGS", {"extra_vars": [extra_vars]})
+    monkeypatch.setattr(context, "CLIARGS", {"extra_vars": [extra_vars]})
     written = {**inventory, **imported, **repeated.in_option(extra_vars)}
     assert repeated.of_task(imported, written, lambda value: jinja2.Template(value).render(written)) == expected
 
 
 def test_a_command_for_another_controller_names_the_cluster(monkeypatch):
-    monkeypatch.setattr(command_line.context, "CLIARGS", {"extra_vars": ["holdfast_shares_file=mine"]})
+    monkeypatch.setattr(context, "CLIARGS", {"extra_vars": ["holdfast_shares_file=mine"]})
     variables = RunVariables({repeated.REPEATED: {"holdfast_group": "staging", "holdfast_home": "/a"}})
     command = command_line.for_another_controller("unseal", variables)
     assert command == "ansible-playbook -i INVENTORY holdfast.raft.unseal -e holdfast_group=staging"

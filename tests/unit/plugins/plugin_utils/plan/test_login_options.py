@@ -6,7 +6,7 @@ import shlex
 import tempfile
 
 import pytest
-from ansible import constants
+from ansible import constants, context
 from ansible.cli.adhoc import AdHocCLI
 from ansible.cli.playbook import PlaybookCLI
 
@@ -56,7 +56,7 @@ def typed(monkeypatch):
 
     def run_with(options):
         arguments = [*shlex.split(options), "holdfast.raft.build"]
-        monkeypatch.setattr(login_options.context, "CLIARGS", vars(parse(PlaybookCLI, arguments)))
+        monkeypatch.setattr(context, "CLIARGS", vars(parse(PlaybookCLI, arguments)))
 
     return run_with
 
@@ -76,7 +76,7 @@ def test_defaults_from_the_configuration_are_not_printed(typed, monkeypatch):
     for name, value in defaults.items():
         monkeypatch.setattr(constants, name, value)
     typed("")
-    assert login_options.context.CLIARGS["remote_user"] == "ada"
+    assert context.CLIARGS["remote_user"] == "ada"
     assert login_options.of_this_run() == ""
 
 

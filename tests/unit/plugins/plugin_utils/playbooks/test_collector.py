@@ -9,6 +9,7 @@ import re
 from unittest import mock
 
 import pytest
+from ansible import context
 from ansible.executor.stats import AggregateStats
 from framework import ROOT
 
@@ -23,7 +24,7 @@ class Run:
 
     def __init__(self, path, monkeypatch, check_mode=False):
         monkeypatch.setattr(CHANNEL, "_file", None)
-        monkeypatch.setattr(collector.context, "CLIARGS", {"check": check_mode})
+        monkeypatch.setattr(context, "CLIARGS", {"check": check_mode})
         self._path = path
         self._callback = collector.Collector()
         self.stats = AggregateStats()

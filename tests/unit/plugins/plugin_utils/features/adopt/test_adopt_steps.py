@@ -19,7 +19,7 @@ from ansible.release import __version__ as ansible_version
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.plugins.module_utils._base.products import version_numbers
 from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import DENIED
-from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.as_written import Template, Withheld
+from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible.written_values import Template, Withheld
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt import steps as adopt
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.adopt.rules import check_adoption
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import request_of
