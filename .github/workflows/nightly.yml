@@ -43,3 +43,19 @@ jobs:
           path: |
             .state/gates/results/*.log
             node/tests/fuzz/corpus/
+  development-core:
+    name: build with the development version of ansible-core
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v7
+        with:
+          python-version-file: .python-version
+      - run: make plays
+      - run: .venv/bin/pip install https://github.com/ansible/ansible/archive/devel.tar.gz
+      - run: make cluster
+      - name: Check that the build has used that version
+        run: .venv/bin/ansible-playbook --version | grep 'core .*dev'
