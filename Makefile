@@ -112,6 +112,10 @@ $(BIN)/.plays: requirements/dev.txt $(OTHER_PYTHON)
 	@$(if $(filter command,$(origin PYTHON)),touch $(CHOSEN_ON_COMMAND_LINE))
 	@# After an update of the checkout, the installed server still has its old pins. The next rule replaces it.
 	@$(PIP) install --no-warn-conflicts -c requirements/dev.txt ansible-core requests cryptography $(OR_BLAME_PYTHON)
+	@# Ansible imports DSA, of which cryptography warns at each start.
+	@for packages in $(VENV)/lib/python3*/site-packages; do \
+	  echo 'import warnings; warnings.filterwarnings("ignore", "DSA is deprecated")' > "$$packages/no-dsa-warning.pth"; \
+	done
 	@touch $@
 
 # Install the command-line program, .venv/bin/holdfast.
