@@ -288,6 +288,15 @@ def test_a_lockout_is_audited_with_its_address_and_spares_other_clients(http2: H
     assert http2.curl("auth/userpass/login/bob", "--data", '{"password": "right"}')[0] == 200
 
 
+def test_only_the_tcp_port_logs_its_clients(http2: Http2Balancer) -> None:
+    http_client, tcp_client = "127.0.0.98", "127.0.0.99"
+    assert http2.curl("sys/seal-status", source=http_client)[0] == 200
+    assert http2.curl("sys/seal-status", source=tcp_client, is_tcp=True)[0] == 200
+    log = http2.place / "haproxy.log"
+    until(lambda: tcp_client in log.read_text())
+    assert http_client not in log.read_text()
+
+
 def test_a_certificate_logs_in_at_the_tcp_port(http2: Http2Balancer) -> None:
     ca_cert = http2.cluster.ca_cert
     http2.write("sys/auth/cert", type="cert")
