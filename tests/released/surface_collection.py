@@ -122,7 +122,12 @@ def playbooks(root: Path, facts: Facts) -> None:
         path.stem for path in (root / "playbooks/files/policies").glob("*.hcl")
     )
     variables = facts.options["variables of playbooks"] = {}
-    for name, kind, default, where, meaning in table(root / "docs/variables.md", "Variable")[1:]:
+    page = root / "docs/variables.md"
+    task_tables = page.read_text().partition("\n| Variable |")[0]
+    described = re.findall(r"(?m)^\| `(holdfast_\w+)` \| (.*?) \| (.*) \|$", task_tables)
+    descriptions = {name: (default, meaning) for name, default, meaning in described}
+    for name, kind, where in table(page, "Variable")[1:]:
+        default, meaning = descriptions[name]
         choices = re.findall("`([^`]+)`", meaning.partition("One of ")[2])
         variables[name] = {
             key: value for key, value in (("type", kind), ("default", default), ("choices", choices)) if value

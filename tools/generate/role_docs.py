@@ -118,11 +118,10 @@ TASK = """
 SUMMARY = """
 ## Types and playbooks
 
-This table gives each variable's type, and the playbooks that read it.
 A playbook also reads the variables of those that it includes: {included}.
 
-| Variable | Type | Default | Playbooks | Values |
-|---|---|---|---|---|
+| Variable | Type | Playbooks |
+|---|---|---|
 """
 OVERRIDES = """
 ## Checks that you can override
@@ -344,7 +343,7 @@ def variables() -> str:
         meaning = " ".join(filter(None, [setting.about, choices, SCOPES[setting.scope.name]]))
         rows[name] = f"| `{name}` | {setting.default} | {meaning} |"
         readers = ", ".join(playbook.name for playbook in playbooks if name in playbook.own_variables) or "all"
-        summary.append(f"| `{name}` | {setting.kind} | {setting.default} | {readers} | {choices} |")
+        summary.append(f"| `{name}` | {setting.kind} | {readers} |")
     taken = [
         "| `{}` | {} |".format(name, re.sub(r"holdfast_[a-z_]+", r"`\g<0>`", other))
         for name, other in known.ROLE_ONLY.items()

@@ -69,7 +69,8 @@ def test_every_playbook_appears_in_a_documented_command() -> None:
 
 @pytest.mark.parametrize("playbook", ["drill", "rekey", "restore", "clean"])
 def test_the_table_of_variables_names_the_playbooks_that_read_them(playbook: str) -> None:
-    rows = re.findall(r"(?m)^\| `(\w+)` \| \w+ \|[^|]*\| ([^|]+) \|", (ROOT / "docs" / "variables.md").read_text())
+    table = (ROOT / "docs" / "variables.md").read_text().partition("\n| Variable |")[2]
+    rows = re.findall(r"(?m)^\| `(\w+)` \| \w+ \| ([^|]+) \|$", table)
     listed = {name for name, playbooks in rows if {"all", playbook} & set(playbooks.split(", "))}
     assert "holdfast_seal" in listed
     assert listed == find_playbook(playbook).all_variables & {name for name, _playbooks in rows}
