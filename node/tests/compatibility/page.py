@@ -4,7 +4,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from holdfast.api.table import router
@@ -24,6 +24,12 @@ PAGE = Path(__file__).parents[3] / "docs" / "compatibility.md"
 OPENBAO = Path(__file__).parents[1] / "fixtures" / "openbao-answers.json"
 # The errors that sealed and removed servers return for most requests. The text above the table explains them.
 _USUAL = ("Vault is sealed", "this server has been removed from its cluster")
+_TOKENS = {
+    AuthRequirement.NONE: "no token",
+    AuthRequirement.OPTIONAL: "optional token",
+    AuthRequirement.VALID: "any valid token",
+}
+_FORMS = {BodyFormat.BARE: "bare", BodyFormat.STREAM: "streamed"}
 
 
 def _table(head: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
@@ -34,6 +40,7 @@ def _table(head: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
 def routes() -> str:
     """Return the route table, followed by the routes of each mount type under its usual path."""
     kinds: dict[str, type[BackendType]] = {f"auth/{name}/": kind for name, kind in AUTH.items()}
+    del kinds["auth/oidc/"]  # It is another name of jwt.
     kinds |= {"cubbyhole/": Cubbyhole, "identity/": IdentityPaths, "kv-v1/": Kv1, "kv-v2/": Kv2}
     rows = [_cells(route) for route in router().routes]
     rows += [
@@ -50,28 +57,33 @@ def routes() -> str:
         for path, kind in kinds.items()
         for row in kind.routes.rows
     ]
-    return _table(("path", "operations", "token", "answered by", "body", "parameters"), rows)
+    return _table(("path", "operations", "parameters", "exceptions"), rows)
 
 
 def _cells(route: Route) -> list[str]:
     operations = [item.value + (" (sudo)" if item in route.sudo else "") for item in route.handlers]
-    where = "the leader" if route.served_by is ServedBy.LEADER else "the server that is asked"
-    token = "none" if route.token is AuthRequirement.NONE else route.token.value
-    if route.unauthenticated_by:
-        token += f"; none where a listener has {route.unauthenticated_by} = true"
-    if route.resolve_auth is not None:
-        token = "a wrapping token"
-    if route.disabled_by:
-        token += f"; only where a listener has {route.disabled_by} = false"
-    form = {BodyFormat.ENVELOPE: "JSON", BodyFormat.BARE: "JSON, bare", BodyFormat.STREAM: "streamed"}[route.form]
     return [
         f"`{route.path}`",
         ", ".join(operations) or "–",
-        token,
-        where,
-        form,
         ", ".join(item.name for item in route.parameters) or "–",
+        "; ".join(_exceptions(route)),
     ]
+
+
+def _exceptions(route: Route) -> Iterator[str]:
+    """Yield each way in which a route differs from the usual one, which the text above the table describes."""
+    if route.resolve_auth is not None:
+        yield "takes a wrapping token"
+    elif route.token is not AuthRequirement.REQUIRED:
+        yield _TOKENS[route.token]
+    if route.unauthenticated_by:
+        yield f"no token with `{route.unauthenticated_by} = true`"
+    if route.disabled_by:
+        yield f"needs `{route.disabled_by} = false`"
+    if route.served_by is not ServedBy.LEADER:
+        yield "never forwarded"
+    if route.form is not BodyFormat.ENVELOPE:
+        yield _FORMS[route.form]
 
 
 def answers(ours: Answers, theirs: Answers) -> str:
