@@ -51,7 +51,7 @@ def test_hellos() -> None:
     assert Hello.unpack(msgpack.packb([*packed, "more"])) == hello
     assert Hello.unpack(msgpack.packb(packed[:9])).seals == ()
     assert Hello.unpack(msgpack.packb(packed[:10])).term == 0
-    assert packed[8] == 1, "a standby of 0.9.0 reads this"
+    assert packed == [LATER, "n1", "cl", "a:1", "https://a:2", "9.9", 0, 0, 1, ["static/a/1", "shamir"], 7], "as 0.10.0"
     assert Hello.unpack(msgpack.packb([7, *packed[1:]])).format == 7
     with pytest.raises(codec.WireError, match="reads data formats up to 6, and this version needs 7"):
         Hello.unpack(msgpack.packb([6, *packed[1:]]))

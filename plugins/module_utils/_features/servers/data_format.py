@@ -2,7 +2,10 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The test for a cluster of holdfast whose data format is too old for a rolling change (decision 14)."""
+"""The test for a cluster of holdfast whose data format is too old for a rolling change or a migration (decision 14).
+
+It protects stored data. A newer leader raises that format for good, and stored policies gain rights on a newer server.
+"""
 
 from __future__ import annotations
 

@@ -22,7 +22,6 @@ class Hello:
     - `format`: the highest data format that it can read.
     - `since`: its `Member.since`, as far as it knows.
     - `life`: its process number (consensus/transport/clone_guard.py).
-    - `answers`: always 1. Without it, a standby of version 0.9.0 would not send `ReadIndex` to this server.
     - `seals`: the same as `ServerHealth.seals`.
     - `term`: a term of its incarnation (consensus/raft/incarnation.py), or 0 if it has none.
 
@@ -37,7 +36,6 @@ class Hello:
     format: int = FORMAT
     since: int = 0
     life: int = 0
-    answers: int = 1
     seals: tuple[str, ...] = ()
     term: int = 0
 
@@ -53,7 +51,7 @@ class Hello:
                 self.version,
                 self.since,
                 self.life,
-                self.answers,
+                1,  # Nothing reads this field, but the next ones must keep their positions.
                 self.seals,
                 self.term,
             ]
@@ -78,8 +76,8 @@ class Hello:
         node_id, cluster_id, address, api_addr, version = fields[1:6]
         seals = fields[9] if len(fields) > 9 and isinstance(fields[9], list) else []
         known = tuple(name for name in seals if isinstance(name, str))
-        since, life, answers, term = (_number(fields, position) for position in (6, 7, 8, 10))
-        return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, answers, known, term)
+        since, life, term = (_number(fields, position) for position in (6, 7, 10))
+        return Hello(node_id, cluster_id, address, api_addr, version, fields[0], since, life, known, term)
 
     def check(self, peer: str, cluster_id: str) -> None:
         """Raise WireError unless this hello has the node ID `peer` from the certificate, and this `cluster_id`."""
