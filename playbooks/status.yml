@@ -62,6 +62,8 @@
         that: not _hf_summary.fault
         fail_msg: "{{ _hf_summary.fault }}"
         quiet: true
+      vars:
+        _hf_repeats_problems: true  # The callback brief does not print them again.
       run_once: true
       when: holdfast_status_fail | default('') | holdfast.raft.flag(true)
 

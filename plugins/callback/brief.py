@@ -64,7 +64,7 @@ from ..plugin_utils._ansible.task_results import Result, error_of, is_action, is
 
 POLL_INTERVAL_S = 0.2
 SKIPPING_S = 2.0  # A task that takes longer is not being skipped.
-PROBLEM = "problem: "  # begins a line of the summary, whose text the final error of `status` repeats
+REPEATS_PROBLEMS = "_hf_repeats_problems"  # a variable of an assertion whose error the summary has just printed
 VARIABLE = re.compile(r"\{\{\s*[\w.\[\]'\"]+\s*\}\}")
 UNKNOWN_DELEGATE = "another host"
 # The collection's other modules call the API, or work on the controller.
@@ -116,7 +116,6 @@ class CallbackModule(CallbackBase):
         self._last_output = time.monotonic()
         self._errors: set[str] = set()
         self._failed_items: dict[str, list[t.Mapping[str, t.Any]]] = {}  # of each host's current task
-        self._problems: list[str] = []
         self._predicted_task = ""
         self._is_our_play = True
         self._has_users_tasks = False
@@ -224,8 +223,6 @@ class CallbackModule(CallbackBase):
         if "msg" in item and not variable:
             for line in message_lines(item):
                 self._print(line)
-                if line.startswith(PROBLEM):
-                    self._problems.append(line.removeprefix(PROBLEM))
         elif isinstance(variable, str) and variable in item:
             self._print(f"{variable}: {item[variable]}")
 
@@ -238,10 +235,9 @@ class CallbackModule(CallbackBase):
         self._errors.update(errors)
         errors = [_without_prefix(text, printed_prefixes) for text in errors]
         heading = f"{result.host}: {name_of(result.task)}: {outcome}"
-        repeats_problems = self._problems and all(problem in text for problem in self._problems for text in errors)
         if not errors:
             self._print(f"{heading}, with the same error", "red")
-        elif repeats_problems and not _is_closing_check(result.task):  # That error also lists the changes.
+        elif REPEATS_PROBLEMS in result.task.vars and "assertion" in result.values:
             self._print(f"{heading}, because of the problems above", "red")
         else:
             self._print("\n".join([heading, *errors]), "red")

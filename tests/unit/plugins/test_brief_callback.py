@@ -46,7 +46,10 @@ PLAYBOOK = """
     - {name: Ignore, fail: {msg: harmless}, loop: [1], ignore_errors: true}
     - {name: Hide, fail: {msg: planted}, loop: [planted], no_log: true, when: inventory_hostname == 'c'}
     - {name: Report, debug: {msg: ["problem: d is sealed"]}, when: inventory_hostname == 'd'}
-    - {name: Conclude, fail: {msg: "cluster: d is sealed"}, when: inventory_hostname == 'd'}
+    - name: Conclude
+      assert: {that: false, fail_msg: "cluster: d is sealed"}
+      vars: {_hf_repeats_problems: true}
+      when: inventory_hostname == 'd'
     - block:
         - {name: Break, fail: {msg: the disk is full}, loop: [1, 2]}
       rescue:
@@ -217,8 +220,7 @@ def test_the_closing_check_is_silent_unless_it_fails_and_then_lists_the_changes(
 
     callback = CallbackModule()
     display = callback._display = mock.Mock()
-    task = mock.Mock(action="holdfast.raft.cluster_plan", args={"step": "check_result"})
-    callback._problems = ["no leader"]
+    task = mock.Mock(action="holdfast.raft.cluster_plan", args={"step": "check_result"}, vars={})
     callback._heading = "- Check the result"
     callback.v2_runner_on_ok(result({}))
     display.display.assert_not_called()
