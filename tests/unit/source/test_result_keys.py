@@ -12,7 +12,6 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base import results
 
 TYPES_BY_NAME = {
     "host_info": results.HostInfo,
-    "info": results.ClusterInfo,
     "inspection": results.Inspection,
     "network": results.NetworkFacts,
     "preflight": results.Preflight,
