@@ -310,6 +310,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..module_utils._base.errors import KeyStoreError, RaftError
 from ..module_utils._base.masking import MaskingModule
+from ..module_utils._base.symptoms import UNREACHED
 from ..module_utils._cluster import admission, forecasting, module_base
 from ..module_utils._cluster.election import no_leader_warning
 from ..module_utils._cluster.raft import join_failures, join_request
@@ -463,7 +464,7 @@ def _predict(module: AnsibleModule, request: dict[str, object]) -> dict[str, obj
     if awaited_file and (observed.node.initialized or _any_initialized(member_urls, settings)):
         raise KeyStoreError(f"{awaited_file} cannot be read: No such file or directory")
     if is_stopped and observed.view_error and not cluster_waits:
-        raise RaftError(observed.view_error)
+        raise RaftError(observed.view_error, UNREACHED)
 
     after = job.predict(observed, is_new_cluster=lacks_keys)
     if not waiting_urls and (warning := _warning(module, job, after, observed)):

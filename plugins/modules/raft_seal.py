@@ -85,6 +85,7 @@ from ansible.module_utils.basic import AnsibleModule
 from ..module_utils._base import progress, server_texts
 from ..module_utils._base.errors import ApiError, Forbidden, OutcomeUnknown, RaftError, Unreachable
 from ..module_utils._base.products import KINDS, OPENBAO
+from ..module_utils._base.symptoms import UNREACHED
 from ..module_utils._base.waiter import Waiter
 from ..module_utils._cluster import capabilities, module_base
 from ..module_utils._cluster.models import Node, parse_view
@@ -140,7 +141,7 @@ def seal(module: AnsibleModule) -> dict[str, object]:
         reasons = "; ".join(map(str, failures))
         if sealed_urls and any(isinstance(error, Forbidden) for error in errors.values()):
             advice = f"A standby that lags behind may not have received a new token yet. {advice}"
-        raise RaftError(f"not every server could be sealed: {reasons}. {advice}", **partial_result)
+        raise RaftError(f"not every server could be sealed: {reasons}. {advice}", UNREACHED, **partial_result)
     _check_trusted(nodes, partial_result)
     result = {**partial_result, "sealed": sealed_urls}
     after = [exposure.as_sealed(node) if node.url in sealed_urls else node for node in nodes]

@@ -37,7 +37,7 @@ def failure_of(error: RaftError, note: str = "") -> dict[str, t.Any]:
     """Return the arguments of `fail_json` for an error, with its details and symptoms. `note` ends the message."""
     result = failure(str(error), **error.details)
     result["msg"] += note
-    return {**result, **symptoms.as_result([*error.symptoms, *symptoms.of_connections(error)])}
+    return {**result, **symptoms.as_result(symptoms.with_connections(error.symptoms))}
 
 
 def crash_of(error: Exception) -> dict[str, t.Any]:

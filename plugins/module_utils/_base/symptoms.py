@@ -27,6 +27,7 @@ Kind = t.Literal[
     "denied",
     "no_valid_token",
     "timed_out",
+    "unreached",
     "server_fault",
     "stays_sealed",
     "has_keys",
@@ -47,6 +48,7 @@ class Symptom(t.NamedTuple):
 DENIED = Symptom("denied")  # A server has denied a request with the run's token.
 NO_VALID_TOKEN = Symptom("no_valid_token")  # The run has no token, or one that the cluster does not know.
 TIMED_OUT = Symptom("timed_out")
+UNREACHED = Symptom("unreached")  # Any of this task's failed connections may be the cause.
 SERVER_FAULT = Symptom("server_fault")  # Only a server's log has the cause.
 STAYS_SEALED = Symptom("stays_sealed")  # A server that was given its keys, or needs none, is still sealed.
 HAS_KEYS = Symptom("has_keys")  # No server is initialised, but the controller has the keys of a cluster.
@@ -61,19 +63,30 @@ def next_playbook(words: str) -> Symptom:
     return Symptom("next_playbook", words)
 
 
+def unreached(url: str) -> Symptom:
+    """Return the symptom of an error about a request to this URL, which got no response."""
+    return Symptom("unreached", _server_of(url))
+
+
+def _server_of(url: str) -> str:
+    return url.partition("/v1/")[0]
+
+
 def note_connection(url: str, outcome: PortState | Rejection) -> None:
     """Record what became of a connection to a server."""
-    server, _api, _path = url.partition("/v1/")
-    _connections[Symptom(outcome, server)] = None
+    _connections[Symptom(outcome, _server_of(url))] = None
 
 
-def of_connections(error: Exception) -> list[Symptom]:
-    """Return the outcomes of this task's connections, or nothing if `error` names no URL whose connection failed.
+def with_connections(symptoms: t.Sequence[Symptom]) -> list[Symptom]:
+    """Add the outcomes of this task's connections to an error's symptoms, if a failed one may be its cause.
 
     Many tasks expect stopped servers or old certificates, and then fail for another reason.
     """
-    symptoms = [symptom for symptom in _connections if symptom.kind == "open" or symptom.subject in str(error)]
-    return symptoms if any(symptom.kind != "open" for symptom in symptoms) else []
+    failed = [outcome for outcome in _connections if outcome.kind != "open"]
+    if UNREACHED not in symptoms and TIMED_OUT not in symptoms:
+        failed = [outcome for outcome in failed if outcome.subject in subjects(symptoms, "unreached")]
+    opened = [outcome for outcome in _connections if outcome.kind == "open"]
+    return [*symptoms, *failed, *opened] if failed else list(symptoms)
 
 
 def forget_connections() -> None:

@@ -85,7 +85,7 @@ class Action(ActionBase):  # type: ignore[misc]
         try:
             return self._run(task_vars)
         except RaftError as exc:
-            failed_with = [*exc.symptoms, *symptoms.of_connections(exc)]
+            failed_with = symptoms.with_connections(exc.symptoms)
             return {"failed": True, "msg": str(exc), **symptoms.as_result(failed_with)}
 
     @abc.abstractmethod

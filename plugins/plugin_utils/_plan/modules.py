@@ -11,7 +11,7 @@ import http
 import typing as t
 
 from ...module_utils._base.errors import RaftError
-from ...module_utils._base.symptoms import DENIED, Symptom
+from ...module_utils._base.symptoms import DENIED, UNREACHED, Symptom
 from ...module_utils._cluster.models import Node
 from ...module_utils._features.status import reading
 from ...module_utils._features.status.mounts import Scope
@@ -53,6 +53,8 @@ def raft_info(
 
 def membership_symptoms(info: ClusterState) -> list[Symptom]:
     """Return the symptoms for an error about a membership that raft_info could not read."""
+    if not info.members and not info.observed.membership_status:
+        return [UNREACHED]
     is_denied = info.observed.membership_status == http.HTTPStatus.FORBIDDEN
     return [DENIED] if is_denied and info.token_known else []
 

@@ -87,7 +87,7 @@ def _call(step: Step[RunInputs], inputs: RunInputs, run_module: RunModule, plan:
 
 def advised(error: RaftError, inputs: RunInputs) -> RaftError:
     """Return a step's error with the advice for its symptoms."""
-    failed_with = [*error.symptoms, *symptoms.of_connections(error)]
+    failed_with = symptoms.with_connections(error.symptoms)
     playbook = inputs.playbook
     plan: Plan = {
         "playbook": playbook.name,

@@ -13,7 +13,7 @@ from ansible.module_utils.parsing.convert_bool import boolean
 
 from ..._base import overrides
 from ..._base.errors import MissingLibrary, RaftError, Refused
-from ..._base.symptoms import ADVISED
+from ..._base.symptoms import ADVISED, UNREACHED, unreached
 from ..._cluster.models import Node
 from ..._host.pki import ca_checks, store
 from ..._http.client import Settings
@@ -47,12 +47,14 @@ def check_rejections(nodes: t.Iterable[Node], settings: Settings, address_advice
     rejected = [node for node in nodes if node.untrusted]
     for node in rejected:
         if node.rejection in ("expired", "client_expired"):
-            raise Refused(f"this run needs the API to join or restart servers, but there is {node.error}; {UNCHANGED}")
+            error = f"this run needs the API to join or restart servers, but there is {node.error}; {UNCHANGED}"
+            raise Refused(error, unreached(node.url))
     errors = [node.error for node in rejected]
     if errors and address_advice:
-        raise Refused(f"{errors[0].rstrip('.')}; {UNCHANGED}. {address_advice}", ADVISED)
+        raise Refused(f"{errors[0].rstrip('.')}; {UNCHANGED}. {address_advice}", ADVISED, UNREACHED)
     if errors and describe_origins(settings.origins, *TLS_OPTIONS):
-        raise Refused(f"{errors[0]}; {UNCHANGED}. If that value is for another cluster, unset it. Otherwise correct it")
+        advice = "If that value is for another cluster, unset it. Otherwise correct it"
+        raise Refused(f"{errors[0]}; {UNCHANGED}. {advice}", UNREACHED)
 
 
 def check_certificates(request: Request, ca_cert: str) -> bool:

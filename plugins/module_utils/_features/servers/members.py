@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.errors import Refused
+from ..._base.symptoms import UNREACHED
 from ..._cluster.models import NON_VOTER, VOTER, Node, Server
 from ..._cluster.raft.join_checks import taken
 from ..._cluster.raft.planner import check_restart, plan
@@ -29,7 +30,8 @@ def check_joins(work: Work, observed: ClusterObservation, leave_sealed: bool) ->
         names = ", ".join(host.host for host in work.joining)
         raise Refused(
             f"{names} cannot join: {observed.unknown}; {UNCHANGED}. Start and "
-            "unseal the cluster's servers first, and run again"
+            "unseal the cluster's servers first, and run again",
+            UNREACHED,
         )
     for host in work.joining:
         server = observed.view.get(host.node_id) if observed.view else None

@@ -10,6 +10,7 @@ import dataclasses
 import typing as t
 
 from ..._base.errors import Refused
+from ..._base.symptoms import UNREACHED
 from ..._cluster.models import Node
 from ..._cluster.seal.unseal import SHAMIR
 
@@ -151,7 +152,9 @@ def work_of_recovery(work: Work, hosts: t.Sequence[Host], unmanaged: t.Iterable[
     """
     untrusted = [node.error for node in unmanaged if node.untrusted]
     if untrusted:
-        raise Refused(f"{'; '.join(untrusted)}; {UNCHANGED}. The recovery needs the API, so correct that first")
+        raise Refused(
+            f"{'; '.join(untrusted)}; {UNCHANGED}. The recovery needs the API, so correct that first", UNREACHED
+        )
     sealed = tuple(host for host in hosts if host.state)
     joining = tuple(host for host in hosts if not host.state)
     return Work(True, sealed=sealed, joining=joining, threshold=work.threshold)

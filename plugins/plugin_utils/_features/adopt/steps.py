@@ -16,6 +16,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Adoption, Difference
+from ....module_utils._base.symptoms import UNREACHED
 from ....module_utils._base.text import grouped, playbook_arguments
 from ....module_utils._cluster import audit
 from ....module_utils._features.status.rules import diagnose
@@ -86,7 +87,7 @@ def adopt(inputs: RunInputs, run_module: RunModule, plan: AdoptionPlan) -> Adopt
         reasons += cluster_errors(inputs, run_module, info, NewInventory(node_ids, wanted, devices), has_begun)
         problems = [] if has_begun else status_errors(inputs, info)
     if reasons or problems:
-        symptoms = [overrides.STATUS_PROBLEMS.symptom] if problems else membership_symptoms(info)
+        symptoms = [overrides.STATUS_PROBLEMS.symptom, UNREACHED] if problems else membership_symptoms(info)
         raise RaftError("\n".join(["Nothing was changed, because of:", *reasons, *problems]), *symptoms)
 
     build_plan = build.grow(inputs, run_module, plan)

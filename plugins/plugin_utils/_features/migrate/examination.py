@@ -13,6 +13,7 @@ import tempfile
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import KINDS
+from ....module_utils._base.symptoms import UNREACHED
 from ....module_utils._cluster.snapshot import compatibility, conversion
 from ....module_utils._features.migrate import findings, tls12
 from ..._actions import converter
@@ -45,7 +46,7 @@ class Examination:
             or rules.format_error(new, new_info)
         )
         if error:
-            raise RaftError(error)
+            raise RaftError(error, UNREACHED)
         self._source = old_info.nodes[0].product
         self._target = new_info.nodes[0].product
         if converts(self._source, self._target):

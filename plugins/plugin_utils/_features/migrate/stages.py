@@ -444,7 +444,7 @@ class Migration:
             yield
         except RaftError as exc:
             self._record.fault = str(exc)
-            self._record.symptoms = [list(symptom) for symptom in (*exc.symptoms, *symptoms.of_connections(exc))]
+            self._record.symptoms = [list(symptom) for symptom in symptoms.with_connections(exc.symptoms)]
             self._advance(record.BACK[self._record.stage])
 
     def _require_stopped(self, inputs: RunInputs, advice: str) -> None:

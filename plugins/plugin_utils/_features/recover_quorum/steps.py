@@ -14,6 +14,7 @@ import typing as t
 from ....module_utils._base import symptoms
 from ....module_utils._base.address import endpoint, url
 from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.symptoms import UNREACHED
 from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.contents.version_changes import not_checked
 from ....module_utils._cluster.models import Node, hostport
@@ -102,7 +103,8 @@ def plan_joins(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> 
         raise RaftError(
             f"The membership is not the planned one, which is {survivor['node_id']} at {survivor['address']} and only "
             f"servers of the inventory. The leader reports: {listed}. Make sure that all old members are stopped, and "
-            "see docs/operate/quorum-loss.md"
+            "see docs/operate/quorum-loss.md",
+            UNREACHED,
         )
     # A server that the key holders must unseal gets its role in the next run.
     ready = [host for host in members if ids[host] in addresses or not plan["leave_sealed"]]

@@ -10,6 +10,7 @@ import typing as t
 
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import Preflight
+from ....module_utils._base.symptoms import UNREACHED
 from ....module_utils._base.text import assignment
 from ....module_utils._base.waiter import Waiter
 from ....module_utils._cluster.models import VOTER
@@ -63,7 +64,8 @@ def _checked(inputs: RunInputs, run_module: RunModule, roles: t.Mapping[str, str
     if reasons := _lasting_obstacles(inputs, run_module):
         raise RaftError(
             f"{refusal}, because a switchover needs every member: {'; '.join(reasons)}. Repair that with "
-            f"{current_zone} first; the playbook status has the remedies"
+            f"{current_zone} first; the playbook status has the remedies",
+            UNREACHED,
         )
     return f"switchover: {change}"
 

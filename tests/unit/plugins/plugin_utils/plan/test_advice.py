@@ -8,7 +8,12 @@ import re
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides, progress, symptoms
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError, Refused, TimedOut
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    RaftError,
+    Refused,
+    TimedOut,
+    Unreachable,
+)
 from ansible_collections.holdfast.raft.plugins.module_utils._base.symptoms import ADVISED, DENIED, TIMED_OUT, Symptom
 from ansible_collections.holdfast.raft.plugins.modules import raft_peer
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import add_advice
@@ -88,12 +93,22 @@ def test_a_module_returns_its_failed_connections():
 
 
 @pytest.mark.parametrize("outcome", ["closed", "expired"])
-@pytest.mark.parametrize(("error", "is_cause"), [(f"{URLS[1]} has failed", True), ("a confirmation is missing", False)])
+@pytest.mark.parametrize(
+    ("error", "is_cause"),
+    [
+        (Unreachable("no response", url=f"{URLS[1]}/v1/sys/health"), True),
+        (Unreachable("no leader found"), True),
+        (Refused("the members cannot be read", symptoms.UNREACHED), True),
+        (TimedOut("no leader was elected"), True),
+        (Unreachable("no response", url=f"{URLS[0]}/v1/sys/health"), False),
+        (Refused(f"a confirmation is missing for {URLS[1]}"), False),
+    ],
+)
 def test_a_failed_connection_is_no_symptom_of_an_unrelated_error(monkeypatch, outcome, error, is_cause):
     monkeypatch.setattr(symptoms, "_connections", {})
     symptoms.note_connection(URLS[1], outcome)
-    assert bool(symptoms.of_result(progress.failure_of(Refused(error)))) == is_cause
-    assert (str(advised(Refused(error), run_inputs("unseal"))) != error) == (is_cause and outcome == "expired")
+    assert (Symptom(outcome, URLS[1]) in symptoms.of_result(progress.failure_of(error))) == is_cause
+    assert (str(advised(error, run_inputs("unseal"))) != str(error)) == (is_cause and outcome == "expired")
 
 
 def test_a_cluster_that_does_not_serve_after_a_run_has_timed_out():
