@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import importlib
+import os
 import ssl
 
 from ansible.errors import AnsibleError
@@ -17,13 +18,28 @@ from .forked import PACKAGES, can_fork
 
 # The modules that the playbooks run in a fork for each server. The last one forks only on a local host.
 MODULES = ("raft_gate", "raft_join", "raft_unseal", "raft_host_info")
+_pending_imports: list[str] = []
+
+
+def import_after_next_fork(*names: str) -> None:
+    """Import modules for the later tasks while the next one runs. This process would otherwise only wait for it."""
+    _pending_imports.extend(names)
+
+
+def import_pending() -> None:
+    """Import those modules now."""
+    while _pending_imports:
+        with contextlib.suppress(ImportError):  # The first task that needs the module reports that.
+            importlib.import_module(_pending_imports.pop())
+
+
+os.register_at_fork(after_in_parent=import_pending, after_in_child=_pending_imports.clear)
 
 
 def preload() -> None:
     """Load the libraries and plugins that most tasks of the playbooks use."""
     if can_fork():
-        with contextlib.suppress(ImportError):  # The first module that needs it reports that.
-            importlib.import_module("requests")
+        import_after_next_fork("requests")
     ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # The first context of a process makes OpenSSL load its algorithms.
     # A filter or test loads the others of its file. Outside a run, as in a linter, the loaders know no collections.
     with contextlib.suppress(AnsibleError, KeyError, ValueError):

@@ -14,6 +14,7 @@ import typing as t
 from ansible.plugins.callback import CallbackBase
 
 PLAN_ACTION = "holdfast.raft.cluster_plan"
+NODE_ACTION = "ansible_collections.holdfast.raft.plugins.action.holdfast_node"
 
 
 class Preloader(CallbackBase):  # type: ignore[misc]
@@ -45,11 +46,18 @@ class Preloader(CallbackBase):  # type: ignore[misc]
     def _preload_step(self, task: t.Any) -> None:
         # pylint: disable=import-outside-toplevel
         from ...module_utils._base.errors import RaftError
+        from .._ansible.preloading import import_after_next_fork, import_pending
         from .declarations import FEATURES, find_playbook, find_step
 
         # The arguments are not templated yet. A task without a name continues the latest playbook.
-        for name in (task.get_play().get_vars().get("_hf_playbook"), task.args.get("playbook")):
+        planned_playbook = task.get_play().get_vars().get("_hf_playbook")
+        if planned_playbook:  # steps/plan.yml goes on to inspect the hosts.
+            import_after_next_fork(NODE_ACTION)
+        for name in (planned_playbook, task.args.get("playbook")):
             if str(name) in FEATURES:
                 self._playbook_name = str(name)
+        step = task.args.get("step", "read")
         with contextlib.suppress(RaftError):  # The task reports an unknown name.
-            find_step(find_playbook(self._playbook_name), task.args.get("step", "read"))
+            find_step(find_playbook(self._playbook_name), step)
+        if step != "read":  # The other steps call the servers themselves.
+            import_pending()

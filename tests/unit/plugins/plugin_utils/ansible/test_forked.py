@@ -36,5 +36,6 @@ def test_the_switch(monkeypatch, value, forks):
 def test_a_missing_library_is_left_for_the_module_to_report(monkeypatch):
     monkeypatch.setitem(sys.modules, "requests", None)
     preloading.preload()
+    preloading.import_pending()
     preloading.preload_module("holdfast.raft.raft_join")
     assert f"{forked.PACKAGES['holdfast.raft']}.raft_join" in sys.modules

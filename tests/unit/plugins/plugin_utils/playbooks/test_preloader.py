@@ -40,3 +40,32 @@ def test_the_main_process_imports_the_features_of_the_steps(tasks, variables, fe
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}
     output = subprocess.check_output([sys.executable, "-c", program], env=environment, text=True)
     assert set(output.split()) == ALWAYS | features
+
+
+FORKING_PROGRAM = """
+import os
+
+def loaded():
+    return [name.rpartition(".")[2] for name in ("requests", preloader_module.NODE_ACTION) if name in sys.modules]
+
+preloader_module = sys.modules[Preloader.__module__]
+before = loaded()
+if not os.fork():
+    os._exit(0)
+os.wait()
+print(before, loaded())
+"""
+
+
+@pytest.mark.parametrize(
+    ("arguments", "variables", "loaded"),
+    [
+        ({"playbook": "{{ _hf_playbook }}"}, {"_hf_playbook": "build"}, "[] ['requests', 'holdfast_node']"),
+        ({"playbook": "status", "step": "plan"}, {}, "['requests'] ['requests']"),
+    ],
+)
+def test_what_only_later_tasks_need_is_imported_after_the_worker_has_started(arguments, variables, loaded):
+    program = PROGRAM.format(tasks=[arguments], variables=variables) + FORKING_PROGRAM
+    environment = {**os.environ, "PYTHONPATH": os.pathsep.join(sys.path), "HOLDFAST_FORK": "1"}
+    output = subprocess.check_output([sys.executable, "-c", program], env=environment, text=True)
+    assert output.splitlines()[-1] == loaded
