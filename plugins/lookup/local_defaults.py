@@ -22,6 +22,11 @@ options:
     description: The lookup takes no terms, and ignores any.
     type: list
     elements: str
+  with_addresses:
+    description: Private. Whether the result has the server's addresses, which take the most time.
+    type: bool
+    default: true
+    version_added: 0.11.0
 """
 
 EXAMPLES = r"""
@@ -56,7 +61,12 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     ) -> list[dict[str, t.Any]]:
         if not variables or local.VARIABLE not in variables:
             return [{}]
+        if not kwargs.get("with_addresses", True):
+            return [self._defaults(variables, with_addresses=False)]
         if LookupModule._last[0] is not variables:
-            templated = Templated(local.without_role_defaults(variables), self._templar.template)
-            LookupModule._last = variables, local.local_defaults(templated["inventory_hostname"], templated)
+            LookupModule._last = variables, self._defaults(variables, with_addresses=True)
         return [dict(LookupModule._last[1])]
+
+    def _defaults(self, variables: dict[str, t.Any], with_addresses: bool) -> dict[str, t.Any]:
+        templated = Templated(local.without_role_defaults(variables), self._templar.template)
+        return local.local_defaults(templated["inventory_hostname"], templated, with_addresses)

@@ -42,10 +42,13 @@ def names_in(pem: str) -> list[str] | None:
     return None if expiry is None else names
 
 
-def built_names(inputs: RunInputs, host: str) -> list[str] | None:
-    """Return the names in the certificate that the playbook build would install, or None if they are unknown."""
-    if issues_certificate(inputs, host) and host in inputs.members:
-        return [name.partition(":")[2] for name in inputs.members[host].names]
+def built_names(inputs: RunInputs, host: str, planned_names: t.Sequence[str] = ()) -> list[str] | None:
+    """Return the names in the certificate that the playbook build would install, or None if they are unknown.
+
+    With `planned_names` from the host's entry in the plan, the inventory's addresses are not evaluated again.
+    """
+    if issues_certificate(inputs, host) and host in inputs.wanted:
+        return [name.partition(":")[2] for name in planned_names or inputs.members[host].names]
     return stored_names(inputs, host)
 
 

@@ -5,7 +5,7 @@
   holdfast.raft.holdfast_node:
   register: _holdfast_node_seen
   become: >-
-    {{ lookup('holdfast.raft.local_defaults').holdfast_node_become | default(holdfast_node_become)
-    | holdfast.raft.flag(false) }}
+    {{ lookup('holdfast.raft.local_defaults', with_addresses=false).holdfast_node_become
+    | default(holdfast_node_become) | holdfast.raft.flag(false) }}
   vars:
     _holdfast_node_is_roles_task: true

@@ -95,7 +95,7 @@ def test_only_work_on_a_host_uses_become_and_the_inventory_decides():
     """Local clusters need no privileges, so their tests would not notice."""
     for name, options, entry in all_tasks():
         if works_on_host(name, options):
-            assert re.fullmatch(r"(?s)\{\{ \S+become\b.*\}\}", str(entry.get("become"))), entry["name"]
+            assert re.fullmatch(r"(?s)\{\{ (lookup\(.*?\))?\S+become\b.*\}\}", str(entry.get("become"))), entry["name"]
         else:
             assert not entry.get("become"), entry["name"]
 

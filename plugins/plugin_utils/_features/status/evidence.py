@@ -156,7 +156,7 @@ def _expected(inputs: RunInputs, member: MemberEntry, with_report: bool) -> Expe
         service=service,
         certificate_expiry=describe_certificate(certificate)[0],
         certificate_names=addresses.names_in(certificate),
-        built_names=None if service else addresses.built_names(inputs, host),
+        built_names=None if service else addresses.built_names(inputs, host, member["names"]),
         report=from_mapping(HostReport, {**report, **parsed_fields}),
     )
 

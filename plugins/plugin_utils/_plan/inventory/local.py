@@ -25,13 +25,14 @@ SUBDIRECTORIES = {"prefix": "opt", "config_dir": "etc", "data_dir": "lib", "run_
 # Even ports, below those that Linux gives to outgoing connections. The cluster port is the next one.
 API_PORTS = range(12000, 20000, 2)
 BASE_PORT = "HOLDFAST_BASE_PORT"  # The inventories of the make targets read this environment variable.
+ADDRESSES = ("holdfast_node_api_addr", "holdfast_node_listen_address", "holdfast_node_cluster_listen_address")
 WILDCARDS = ("", "0.0.0.0", "::")
 
 
-def local_defaults(host: str, values: Variables) -> dict[str, t.Any]:
+def local_defaults(host: str, values: Variables, with_addresses: bool = True) -> dict[str, t.Any]:
     """Return the variables that holdfast_local_dir implies for `host`, except those that `values` sets.
 
-    Without it, there are none.
+    Without it, there are none. Leaving out the addresses saves the evaluation of those that are set.
     """
     local_dir = values.get(VARIABLE)
     if not _is_set(local_dir):
@@ -41,6 +42,21 @@ def local_defaults(host: str, values: Variables) -> dict[str, t.Any]:
             f"{VARIABLE} must be a directory for the test cluster, such as /tmp/cluster, not {local_dir}"
         )
     directory = absolute(local_dir)
+    defaults = {
+        "holdfast_home": directory,
+        **{f"holdfast_node_{name}": f"{directory}/{subdirectory}" for name, subdirectory in SUBDIRECTORIES.items()},
+        "holdfast_node_instance": host,
+        **(_addresses(directory, host, values) if with_addresses else {}),
+        "holdfast_node_python": sys.executable,
+        "holdfast_node_service_manager": "process",
+        "holdfast_node_become": False,
+        "holdfast_node_create_user": False,
+    }
+    return {name: value for name, value in defaults.items() if not _is_set(values.get(name))}
+
+
+def _addresses(directory: str, host: str, values: Variables) -> dict[str, str]:
+    """Return the variables in ADDRESSES, so that they fit those that the inventory sets."""
     api = values.get("holdfast_node_api_addr")
     cluster = values.get("holdfast_node_cluster_addr")
     listen = values.get("holdfast_node_listen_address")
@@ -53,19 +69,11 @@ def local_defaults(host: str, values: Variables) -> dict[str, t.Any]:
     else:
         address, port = loopback_endpoint(directory, host)
     cluster_endpoint = endpoint(url(cluster, port + 1)) if _is_set(cluster) else (address, port + 1)
-    defaults = {
-        "holdfast_home": directory,
-        **{f"holdfast_node_{name}": f"{directory}/{subdirectory}" for name, subdirectory in SUBDIRECTORIES.items()},
-        "holdfast_node_instance": host,
+    return {
         "holdfast_node_api_addr": f"https://{authority(address, port)}",
         "holdfast_node_listen_address": authority(address, port),
         "holdfast_node_cluster_listen_address": authority(*cluster_endpoint),
-        "holdfast_node_python": sys.executable,
-        "holdfast_node_service_manager": "process",
-        "holdfast_node_become": False,
-        "holdfast_node_create_user": False,
     }
-    return {name: value for name, value in defaults.items() if not _is_set(values.get(name))}
 
 
 def loopback_endpoint(directory: str, host: str) -> tuple[str, int]:
@@ -104,10 +112,15 @@ class WithLocalDefaults(t.Mapping[str, t.Any]):
     def _defaults(self) -> dict[str, t.Any]:
         return local_defaults(self._host, self._values)
 
+    @functools.cached_property
+    def _defaults_without_addresses(self) -> dict[str, t.Any]:
+        return local_defaults(self._host, self._values, with_addresses=False)
+
     def __getitem__(self, name: str) -> t.Any:
-        implied = name == "holdfast_home" or name.startswith("holdfast_node_")
-        if implied and name in self._defaults:
-            return self._defaults[name]
+        if name == "holdfast_home" or name.startswith("holdfast_node_"):
+            defaults = self._defaults if name in ADDRESSES else self._defaults_without_addresses
+            if name in defaults:
+                return defaults[name]
         return self._values[name]
 
     def __iter__(self) -> t.Iterator[str]:

@@ -12,6 +12,7 @@ from ansible.errors import AnsibleFilterError
 from ansible_collections.holdfast.raft.plugins.filter.cluster import members
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.hosts import Member, conflicts
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.local import (
+    ADDRESSES,
     HostsWithLocalDefaults,
     local_defaults,
     loopback_endpoint,
@@ -37,6 +38,11 @@ def test_all_files_are_in_the_directory_and_nothing_needs_root() -> None:
     assert (found["holdfast_home"], found["holdfast_node_data_dir"]) == ("/srv/test", "/srv/test/lib")
     assert (found["holdfast_node_become"], found["holdfast_node_create_user"]) == (False, False)
     assert "holdfast_state_dir" not in found, "clean would delete the whole directory"
+
+
+def test_the_addresses_can_be_left_out() -> None:
+    others = {name: value for name, value in local_defaults("n1", LOCAL).items() if name not in ADDRESSES}
+    assert local_defaults("n1", LOCAL, with_addresses=False) == others
 
 
 @pytest.mark.parametrize(("value", "wins"), [("/data", True), (False, True), ("", False)])
