@@ -23,6 +23,8 @@ def returned_keys(function) -> frozenset[str]:
         if isinstance(value, ast.Dict):
             keys.update(key.value for key in value.keys if isinstance(key, ast.Constant))
             pending += [item for key, item in zip(value.keys, value.values) if key is None]
+        elif isinstance(value, ast.Tuple):  # A result comes before any other returned value.
+            pending += value.elts[:1]
         elif isinstance(value, ast.IfExp):
             pending += [value.body, value.orelse]
         elif isinstance(value, ast.Name) and value.id not in followed_names:
@@ -43,6 +45,7 @@ def _assigned_values(name, nodes):
     for node in nodes:
         if isinstance(node, (ast.Assign, ast.AnnAssign, ast.AugAssign)):
             targets = node.targets if isinstance(node, ast.Assign) else [node.target]
+            targets = [target.elts[0] if isinstance(target, ast.Tuple) else target for target in targets]
             if name in map(ast.unparse, targets):
                 yield node.value
         elif isinstance(node, ast.Subscript) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value) == name:

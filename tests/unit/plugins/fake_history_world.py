@@ -77,7 +77,7 @@ class World:
         monkeypatch.setattr(os, "fsync", lambda _descriptor: None)
         monkeypatch.setattr(job.shutil, "disk_usage", lambda _path: types.SimpleNamespace(free=10**12, total=10**12))
         monkeypatch.setattr(module_base, "cluster_of", lambda module: module)
-        monkeypatch.setattr(show, "show", lambda *_arguments: {"key_fault": ""})
+        monkeypatch.setattr(show, "show", lambda *_arguments: ({"key_fault": ""}, types.SimpleNamespace(nodes=[])))
         self.live = self.new_side(self.new_directory(), self.new_directory())
         self.build(self.live, initialized=False)
         self.other_home = shutil.copytree(self.live.home, self.directory / "other-home")

@@ -54,26 +54,28 @@ NEED_TASKS = ("log_hosts", "successor_hosts", "shell", "ends_run", "key_fault", 
 
 def show_and_record(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
     """Return the result of `show`, and record the servers in the cluster's home unless that has wrong keys."""
-    result = show(inputs, run_module, plan)
+    result, info = show(inputs, run_module, plan)
     if not result["key_fault"]:
         is_new = not plan.get("initialized", True)
         joined_hosts = plan.get("new_members", ())
         with_data = [member.url for host, member in inputs.members.items() if host not in joined_hosts]
-        jobs.record_members(inputs, run_module, is_new, plan.get("wiped_urls", ()), with_data)
+        jobs.record_members(inputs, run_module, is_new, plan.get("wiped_urls", ()), with_data, info.nodes)
     return result
 
 
 @CHANNEL.summarising()
-def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> ModuleResult:
-    """Return the `summary`, any errors, and the new content of the shell file (`shell`) if it has to change.
+def show(inputs: RunInputs, run_module: RunModule, plan: StatusPlan) -> tuple[ModuleResult, ClusterState]:
+    """Return the step's result, and the state that it describes.
 
+    The result has the `summary`, any errors, and the new content of the shell file (`shell`) if it has to change.
     The closing check prints the summary after the run's changes, and adds the commands that are not in `reported`.
     With `ends_run`, no closing check follows.
 
     The playbook repeats this step after it has read the logs of `log_hosts`, or has let `successor_hosts` try their
     audit devices and plugins. In the second case, `info` saves another reading of the cluster's state.
     """
-    return _summarize(inputs, run_module, plan, _known_state(inputs, plan) or _serving(inputs, run_module, plan))
+    info = _known_state(inputs, plan) or _serving(inputs, run_module, plan)
+    return _summarize(inputs, run_module, plan, info), info
 
 
 def _summarize(inputs: RunInputs, run_module: RunModule, plan: StatusPlan, info: ClusterState) -> ModuleResult:

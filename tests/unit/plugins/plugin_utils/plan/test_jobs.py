@@ -5,11 +5,13 @@ from __future__ import annotations
 
 import contextlib
 import os
+import types
 
 import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import ephemeral
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import Node
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.seal.key_store import FileKeyStore
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.status import show
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import jobs, members, validation
@@ -196,7 +198,7 @@ def run_checks(monkeypatch):
 
     def run(inputs, name, result=(), generated=()):
         monkeypatch.setitem(inputs.playbook.steps, "plan", Step(lambda *arguments: result, Stage.PLAN))
-        monkeypatch.setattr(show, "show", lambda *arguments: result)
+        monkeypatch.setattr(show, "show", lambda *arguments: (result, types.SimpleNamespace(nodes=[])))
         return run_step(inputs, name, {"playbook": inputs.playbook.name}, servers(False, ""), generated)
 
     return run
@@ -307,3 +309,12 @@ def test_the_key_file_follows_its_cluster_to_new_addresses(tmp_path, cluster_id,
     members.write(inputs.paths.mark, members.Members("holdfast", cluster_id, OTHERS))
     jobs.record_members(inputs, servers())
     assert inputs.paths.keys.owners == owners
+
+
+@pytest.mark.parametrize(
+    ("urls", "known_id", "recorded_id"), [(URLS, "known", "known"), (URLS, "", "ours"), (OTHERS, "known", "ours")]
+)
+def test_the_servers_are_read_again_unless_their_cluster_is_known(tmp_path, urls, known_id, recorded_id):
+    inputs = run_inputs("build", holdfast_home=str(tmp_path))
+    jobs.record_members(inputs, servers(), known_nodes=[Node(url, cluster_id=known_id) for url in urls])
+    assert members.read_if_intact(inputs.paths.mark).cluster_id == recorded_id

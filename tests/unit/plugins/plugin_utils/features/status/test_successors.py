@@ -81,7 +81,7 @@ class Run:
     def show(self, tried_hosts=()):
         inputs = dataclasses.replace(self.inputs, result={"tried_hosts": list(tried_hosts)})
         with mock.patch.object(show, "as_message", list):
-            return show.show(inputs, self.servers, self.plan)
+            return show.show(inputs, self.servers, self.plan)[0]
 
 
 @pytest.mark.parametrize("playbook", ["build", "grow", "rolling_restart", "upgrade", "adopt", "shrink"])
