@@ -22,6 +22,7 @@ NAMES = {
     "ansible.module_utils.basic:AnsibleModule": "_load_params",
     "ansible.parsing.dataloader:DataLoader": "_FILE_CACHE _vault set_basedir",
     "ansible.parsing.splitter": "parse_kv split_args",
+    "ansible.playbook.base": "get_variable_manager",
     "ansible.playbook.play_context": "PlayContext",
     "ansible.playbook.task:Task": "_role",
     "ansible.plugins.action:ActionBase": """
