@@ -2,7 +2,7 @@
 ---
 namespace: holdfast
 name: raft
-version: 0.10.0
+version: 0.11.0
 readme: README.md
 authors:
   - The holdfast developers

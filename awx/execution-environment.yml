@@ -21,7 +21,7 @@ dependencies:
   galaxy:
     collections:
       - name: holdfast.raft
-        version: "==0.10.0"
+        version: "==0.11.0"
   system:
     - openssh-clients [platform:rpm]
     - sshpass [platform:rpm]

@@ -435,6 +435,216 @@ releases:
     - sudo-output.yml
     - vault-node-id.yml
     release_date: '2027-01-08'
+  0.11.0:
+    changes:
+      breaking_changes:
+      - The controller needs Python 3.11 and ansible-core 2.18, and hosts need Python
+        3.9, because older versions get no security fixes. Install Ansible with a
+        newer Python, and name a host's newer Python in ``ansible_python_interpreter``.
+      - build, grow, upgrade, holdfast_node - for Vault, a node ID may have only letters,
+        digits, ``._-/`` and a port.
+      - configure - compares aliases exactly if their auth method has ``case_sensitive_alias``.
+      - configure, api_objects - ``write_only`` is refused in a KV secret, and in
+        an entry that generates a key. Use ``create_only``, or ``data`` for a KV secret
+        that follows the inventory.
+      - configure, api_objects - a run fails if another one has sent the same ``write_only``
+        values meanwhile, and the next run sends them again.
+      - configure, api_objects - an existing object whose ``write_only`` value has
+        no hash is refused. Name it once in ``holdfast_config_resend_only``, or move
+        the value to ``create_only``. ``rebuild`` only warns.
+      - configure, api_objects - the drift report also names policies, roles, users,
+        groups and settings without an entry, altered built-in and shipped policies,
+        and paths that it cannot read. Store the printed policies again, and list
+        what other tools manage in ``holdfast_config_drift_ignore``.
+      - configure, api_objects - the hashes of secrets move to ``holdfast-config/secret-hashes``.
+        Give the writing token ``create``, ``read`` and ``update`` there. A dry run
+        without ``read`` names what it has not compared.
+      - holdfast_node - The key ``autopilot`` in ``holdfast_node_storage_settings``
+        is refused, because it had no effect. Move its settings to ``holdfast_config``
+        or ``raft_autopilot``.
+      - migrate - a resumed move is refused if the old cluster has run in between.
+        Return to it with ``holdfast_back=true``.
+      - migrate - needs the consent ``alias-case`` for a mount that would stop telling
+        apart names that differ in case.
+      - migration_check, node - without a version, a move to OpenBao is checked for
+        2.6.6 and 2.7.4. Name the version with ``to_version`` or ``--to-version``.
+      - modules - a task with another address, such as a load balancer's, no longer
+        gets the token from the file ``env``. Give it in ``token``.
+      - node - a JWT, OIDC, Kubernetes or certificate login must spell its name and
+        its groups as their aliases do, also on existing mounts. Correct the aliases,
+        or tune the mount to ``case_sensitive_alias=false``.
+      - node - a conversion to holdfast asks before it drops a setting of a mount
+        that holdfast does not have.
+      - node - an SSH role skips a template whose value has ``*``. Write a wanted
+        wildcard into the role itself.
+      - playbooks - The ``vars`` of ``import_playbook`` refuse the settings that last
+        on the servers, such as ``holdfast_audit``, ``holdfast_release`` and ``holdfast_config``,
+        and the variables that those use. Move each one that the error names to the
+        inventory.
+      - playbooks and modules - With ``CI=true``, new keys and the snapshot before
+        a new version or an adoption go only to ``holdfast_persistent_paths``. List
+        a directory that outlasts the job there, and keep ``holdfast_home`` or ``holdfast_snapshot_dir``
+        in it.
+      - playbooks and roles - Only a close spelling of one of our variables stops
+        a run, and never a name that a template uses. ``status``, ``unseal``, ``seal``
+        and ``snapshot`` only warn of a name in the inventory. Read the warnings,
+        because a name such as ``holdfast_auto_unseal`` now counts as your own.
+      - policies - the new rules of ``holdfast-upgrade`` only read, and replace wider
+        ones. Take that policy from administrators who have ``path "*"``.
+      - raft_bootstrap - The servers in ``holdfast_api.url`` are asked before an initialisation,
+        wherever the task's own address comes from, so that a new host founds no second
+        cluster. To initialise a server while a listed one does not respond, or as
+        a separate cluster, set ``peers`` to an empty list.
+      - rebuild - a dry run installs rclone on one of the empty hosts if the schedule's
+        target needs it. To prevent that, give ``holdfast_snapshot_file``.
+      - rebuild, restore - without a running cluster, ``latest`` is refused if the
+        old side of a recovery or rehearsal has gone on storing snapshots. Name the
+        history or the snapshot.
+      - recover_quorum - a dry run without ``holdfast_confirm`` passes without a fence.
+        Give that variable to have it refused.
+      - recover_secrets, configure - fail if the server has stored a secret differently,
+        as OpenBao 2.7.4 does with the key ``path`` in KV version 1.
+      - unseal, build, raft_unseal - While a leader serves, servers are unsealed one
+        at a time, and the run stops at the first that does not follow it. The old
+        members of a recovered cluster thus elect no second leader, whichever controller
+        unseals them. Remove ``former_members`` from ``holdfast_override``.
+      - upgrade - stops if its token cannot read the policies or roles that the new
+        version treats differently. Run ``policies``, which adds those rules to ``holdfast-upgrade``,
+        or set ``holdfast_override=possible_differences``.
+      - upgrade, migrate - know the changes up to OpenBao 2.7.4, and stop for parameter
+        rules, Kubernetes tokens and other objects that they affect.
+      bugfixes:
+      - A token file may have comments, and other shell variables beside ``VAULT_TOKEN``
+        or ``BAO_TOKEN``.
+      - configure - the printed policies work on OpenBao for names with capitals.
+      - configure, export_config - drift and the export include the tuned headers
+        of built-in mounts. Drift includes a certificate role's ``display_name``,
+        and leaves out the members that logins add to an external group.
+      - migrate - accepts a token role with ``period``, ``explicit_max_ttl`` or ``bound_cidrs``
+        in OpenBao 2.7.4.
+      - node - closes the connection after it has refused a chunked body that had
+        arrived completely.
+      - node - the web UI stores what its editor shows, with any line ends, and also
+        after a lost response. A save without a change writes nothing.
+      - node - the web UI's check of a path knows ``sudo`` and folders, its durations
+        are exact, and its renewal never shortens a token. A removed server says so.
+      - playbooks - deleted files that git has never tracked are not listed as to
+        be committed.
+      - playbooks - modules on the controller also run in a fork with a Python that
+        lacks ``os.memfd_create``, such as conda-forge's. That halves the time of
+        a run.
+      - playbooks - the file ``env`` unsets another cluster's ``BAO_CACERT`` and ``BAO_TLS_SERVER_NAME``.
+      - playbooks - the result file is this run's, also if an earlier play fails,
+        tags skip the playbook, a later file cannot be loaded, or the disk is full.
+      - playbooks - they work in a directory that the account may not enter, as after
+        ``sudo -u`` in another user's home.
+      - raft_bootstrap, raft_join, raft_peer, raft_snapshot - Initialisations, removals,
+        demotions and restores of one cluster wait for each other on the controller.
+        The tasks of two hosts could destroy the quorum together.
+      - raft_peer - removing a server that is gone is ``ok``, also if a member now
+        runs on the host of that name.
+      - recover_secrets - removes no version of a secret whose ``max_versions`` is
+        below its mount's.
+      - restore, raft_snapshot - if ``previous.seal.key`` has the snapshot's key already,
+        the error asks only for ``build``.
+      - upgrade - a dry run names the new version.
+      minor_changes:
+      - configure, api_objects - the report names the entries whose secrets were sent.
+      - examples/pipeline - the jobs try each server, the verdict fails without a
+        result, and administrators have a login for emergencies.
+      - holdfast - The server uses cryptography 51, and the manual no longer caps
+        it on the controller.
+      - holdfast_node - ``holdfast_plugins`` downloads, verifies, installs and declares
+        plugins of OpenBao, such as ``[kms-aws 0.1.1, auth-ldap 0.2.0]``. ``upgrade``,
+        ``build`` and ``restore`` move the mounts to them, so the upgrade from 2.6
+        to 2.7 is one edit.
+      - node - ``auth/token/renew-self`` takes ``extend_only``.
+      - node - the manual has a file for HAProxy that gives Go clients HTTP/2, and
+        keeps their addresses.
+      - node - the web UI shows a colleague's value in a conflict and can keep it,
+        and takes recovery keys.
+      - playbooks - a run loads only the code that it uses, and the hosts list their
+        scheduled snapshots at the same time.
+      - playbooks - the result file has the time of the run's start in ``started``,
+        and warns of a skipped cluster.
+      - playbooks - the tasks of a run share the token from ``holdfast_token_command``
+        while the cluster accepts it.
+      - recover_quorum - a dry run ends with the real run's command, or with one for
+        each fence. ``status`` prints the dry run.
+      - restore - a token from a login needs no ``holdfast_override=newer_token``.
+      - restore, rebuild - a dry run lists the snapshots around its choice, and ends
+        with the command that restores exactly that one. A refusal names it too.
+      - restore, rebuild, drill, recover_secrets - wherever ``latest`` is accepted,
+        so is a time such as ``2026-03-01T02:40Z``, for the newest snapshot up to
+        then.
+      - restore, recover_quorum, rebuild - finish in one run with a ``holdfast_token_command``
+        that logs in. With another token that the recovered data lacks, they stop
+        once the cluster serves, and print the finishing command.
+      - status - ``holdfast_status_preview=true`` validates the inventory as ``build``
+        does, and names the hosts that would join or leave and a new version. It needs
+        no SSH and no keys.
+      - upgrade - names the auth methods in which holdfast will stop ignoring the
+        case of names.
+      - upgrade, migrate - say if the target is newer than the table of differences.
+      release_summary: '**Check five things that the update does not undo.** ``write_only``
+        passwords that 0.10.0 took as applied may never have been sent. A printed
+        ``build`` may have removed an audit device that was set in an import. On OpenBao
+        2.7.4, policies with parameter rules may allow what they denied. With the
+        CI page''s jobs, any branch could reach the writing token, so review who may
+        push to ``main``. On holdfast, aliases that differ in case shared an entity.
+        ``docs/operate/upgrade-notes.md`` has the steps. holdfast''s data format is
+        that of 0.10.0.'
+      security_fixes:
+      - api_objects, holdfast_node - a nested list is refused without showing its
+        secrets.
+      - examples/pipeline - with the earlier steps for GitHub and GitLab, an unmerged
+        branch could reach the writing token, the SSH key and the password. Follow
+        the numbered steps in ``docs/start/ci.md``, and copy the new claims.
+      - modules - the token that a cluster's file ``env`` has set is sent only by
+        tasks that name one of that cluster's addresses.
+      - modules - with ansible-core 2.22, an API module on a host no longer prints
+        its secrets for Ansible to mask, which sudo could record under ``sudo su -``.
+        Give such a task ``no_log`` if it loops over secrets.
+      - modules and node - with such a Python, the temporary copy of a TLS key stays
+        in memory.
+      - node - an identity template in an SSH role no longer gives a principal with
+        ``*`` (GHSA-h76r-48x5-36hg in OpenBao).
+      - node - names from JWT, OIDC, Kubernetes and certificate logins that differ
+        in case no longer share an entity or an external group (GHSA-fgmw-h9wp-wc7g
+        in OpenBao).
+      - playbooks - with ansible-core 2.22, the result file hides the values of encrypted
+        variables as the console does, and is written to the named path even if that
+        contains one.
+    fragments:
+    - alias-case.yml
+    - differences.yml
+    - drift.yml
+    - libraries.yml
+    - logins-only.yml
+    - memory-files.yml
+    - oldest-versions.yml
+    - one-leader.yml
+    - own-variables.yml
+    - persistent-paths-in-ci.yml
+    - pipeline.yml
+    - plugins.yml
+    - read-back.yml
+    - result-file.yml
+    - settings-of-imports.yml
+    - small-refusals.yml
+    - snapshot-by-time.yml
+    - speed.yml
+    - summary.yml
+    - tasks-of-one-cluster.yml
+    - ui-saves.yml
+    - working-directory.yml
+    - write-only.yml
+    plugins:
+      filter:
+      - description: Internal. Make the line of a warning
+        name: warning
+        namespace: null
+    release_date: '2027-01-09'
   0.2.0:
     changes:
       breaking_changes:

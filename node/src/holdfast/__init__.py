@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 """holdfast: a Raft-backed, sealed, encrypted secret store with the Vault/OpenBao HTTP API."""
 
-__version__ = "0.10.0"
+__version__ = "0.11.0"
