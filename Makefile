@@ -113,9 +113,8 @@ $(BIN)/.plays: requirements/dev.txt $(OTHER_PYTHON)
 	@# After an update of the checkout, the installed server still has its old pins. The next rule replaces it.
 	@$(PIP) install --no-warn-conflicts -c requirements/dev.txt ansible-core requests cryptography $(OR_BLAME_PYTHON)
 	@# Ansible imports DSA, of which cryptography warns at each start.
-	@for packages in $(VENV)/lib/python3*/site-packages; do \
-	  echo 'import warnings; warnings.filterwarnings("ignore", "DSA is deprecated")' > "$$packages/no-dsa-warning.pth"; \
-	done
+	@echo 'import warnings; warnings.filterwarnings("ignore", "DSA is deprecated")' > \
+	  "$$($(BIN)/python -I -c 'import site; print(site.getsitepackages()[0])')/no-dsa-warning.pth"
 	@touch $@
 
 # Install the command-line program, .venv/bin/holdfast.

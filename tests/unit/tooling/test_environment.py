@@ -27,6 +27,7 @@ case "$*" in
     mkdir -p .venv/bin && touch .venv/pyvenv.cfg
     for name in python python3; do ln -sf "{path}" .venv/bin/$name; done
     for name in pip ruff lint-imports; do ln -sf "$PWD/fake-pip" .venv/bin/$name; done ;;
+  *getsitepackages*) echo .venv ;;
   *base_prefix*) echo "{path}" ;;
   *untested_python*) echo "checked the version" ;;
   *tools.local_make*) echo "callback: $ANSIBLE_STDOUT_CALLBACK."; exit ${{PLAYBOOK_STATUS:-0}} ;;

@@ -74,7 +74,9 @@ RECORDED = [
 
 
 @pytest.mark.parametrize(("given", "recorded"), RECORDED)
-def test_the_hash_matches_released_versions(given: dict[str, t.Any], recorded: str) -> None:
+def test_the_hash_matches_released_versions(
+    given: dict[str, t.Any], recorded: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     wish = {
         "cluster_name": "production",
         "service_manager": "systemd",
@@ -82,6 +84,7 @@ def test_the_hash_matches_released_versions(given: dict[str, t.Any], recorded: s
         "_given": GIVEN,
         **given,
     }
+    monkeypatch.setattr(sys, "executable", "the module's own Python")  # The server's is that of the recording.
     host = types.SimpleNamespace(params=options(**wish), run_command=lambda _command: (0, PYTHON, ""))
     instance = Instance(t.cast(t.Any, host), dry=True)
     start = Wanted.of(instance, Node(instance).version.home).start
