@@ -68,3 +68,11 @@ def test_the_setting_is_drift_and_is_exported_only_if_it_is_not_the_default(serv
     assert reported() == (not default, not default)
     settles(server, entry(mount["path"], config={SETTING: default}))
     assert reported() == (None, None)
+
+
+def test_an_alias_in_the_mount_jwt_is_no_secret(server):
+    mount = entry("sys/auth/jwt", type="jwt")
+    settles(server, mount, group("e", "jwt", "first-team"))
+    result = apply(server, mount, group("e", "jwt", "second-team"))
+    assert result["secrets_sent"] == []
+    assert "second-team" in str(result["diff"])

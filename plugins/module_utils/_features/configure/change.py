@@ -61,6 +61,8 @@ class Change:
         """Return whether neither the declared nor the stored value of a field may be shown."""
         if self.secret or name in self.hidden:
             return True
+        if name == "aliases" and self.entry.path.startswith("identity/"):
+            return False  # Its keys are the paths of auth methods, such as jwt, and no names of fields.
         values = (self.entry.data.get(name), (self.actual or {}).get(name))
         return any(secret_fields.has_secret(name, value) for value in values)
 

@@ -107,7 +107,7 @@ def check_recorded(unrecorded_paths: t.Sequence[str]) -> None:
     raise Refused(
         f"these objects exist, but no run is known to have sent their write_only values: {', '.join(unrecorded_paths)}."
         " To keep what an object has now, move its values to create_only. To replace it with the declared values, name "
-        f"the object once in resend, or run configure with -e {variable}",
+        f"the object once in the option resend of api_objects, or run configure with -e {variable}",
         secrets_refused=True,
     )
 
