@@ -441,6 +441,9 @@ releases:
       - The controller needs Python 3.11 and ansible-core 2.18, and hosts need Python
         3.9, because older versions get no security fixes. Install Ansible with a
         newer Python, and name a host's newer Python in ``ansible_python_interpreter``.
+      - build, grow, rolling_restart, upgrade - A run that would remove a server's
+        audit devices is refused if ``holdfast_audit`` is not set. Set it to an empty
+        list to remove them.
       - build, grow, upgrade, holdfast_node - for Vault, a node ID may have only letters,
         digits, ``._-/`` and a port.
       - configure - compares aliases exactly if their auth method has ``case_sensitive_alias``.
@@ -517,6 +520,8 @@ releases:
       - A token file may have comments, and other shell variables beside ``VAULT_TOKEN``
         or ``BAO_TOKEN``.
       - configure - the printed policies work on OpenBao for names with capitals.
+      - configure, api_objects - A diff shows the aliases in an auth method whose
+        path is ``jwt``.
       - configure, export_config - drift and the export include the tuned headers
         of built-in mounts. Drift includes a certificate role's ``display_name``,
         and leaves out the members that logins add to an external group.
@@ -617,6 +622,7 @@ releases:
         contains one.
     fragments:
     - alias-case.yml
+    - audit-kept.yml
     - differences.yml
     - drift.yml
     - libraries.yml
