@@ -102,10 +102,10 @@ def test_key_holders_finish_a_recovery(built_cluster: LocalCluster) -> None:
     token.write_text(json.loads(cluster.shares_file.read_text())["root_token"])
     no_keys = ("-e", f"holdfast_shares_file={cluster.state}/none.json")
     assert "this needs the unseal keys" in refusal(cluster, *no_keys, "-e", f"holdfast_token_file={token}")
-    assert "this needs a token" in refusal(cluster, *no_keys, "-e", "holdfast_leave_sealed=true")
-    arguments = (*CONFIRMED, *no_keys, "-e", f"holdfast_token_file={token}", "-e", "holdfast_leave_sealed=true")
-    for sealed in ("n2", "n1,n3"):
-        said = " ".join(cluster.play("recover_quorum", *arguments, fails=True).output.split())
+    without_token = (*CONFIRMED, *no_keys, "-e", "holdfast_leave_sealed=true")  # Enough until the survivor leads.
+    arguments = (*without_token, "-e", f"holdfast_token_file={token}")
+    for sealed, options in (("n2", without_token), ("n1,n3", arguments)):
+        said = " ".join(cluster.play("recover_quorum", *options, fails=True).output.split())
         assert f"unseal with --limit {sealed}, holdfast_partial=true" in said
         cluster.play("unseal", "--limit", sealed, "-e", "holdfast_partial=true")
     cluster.play("recover_quorum", *arguments)
