@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import pathlib
 import signal
@@ -153,10 +154,8 @@ def test_restore_brings_back_the_saved_state(cluster: LocalCluster) -> None:
 def test_restore_refuses_an_invalid_file(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
     rubbish = tmp_path / "cut.snap"
     rubbish.write_bytes((cluster.state / "saved" / "a.snap").read_bytes()[:-1])
-    assert (
-        "not a complete snapshot"
-        in cluster.play("restore", "-e", f"holdfast_snapshot_file={rubbish}", fails=True).output
-    )
+    output = cluster.play("restore", "-e", f"holdfast_snapshot_file={rubbish}", fails=True).output
+    assert "not a complete snapshot" in " ".join(output.split())  # Ansible wraps the line after the file's path.
     assert "Name the file" in cluster.play("restore", fails=True).output
     assert fetch(cluster, "a") == "before"
 
@@ -197,6 +196,25 @@ def test_a_new_configuration_is_rolled_out_one_by_one(cluster: LocalCluster) -> 
     assert all(cluster.pid(name) != pid for name, pid in before.items())
     assert [cluster.get("sys/seal-status", name)["sealed"] for name in before] == [False] * 3
     assert cluster.play("build", *option).changed == 0
+
+
+@pytest.mark.gate
+def test_only_an_empty_list_removes_the_audit_device(cluster: LocalCluster) -> None:
+    names = ("n1", "n2", "n3")
+
+    def devices() -> list[list[str]]:
+        return [list(cluster.get("sys/audit", name)["data"]) for name in names]
+
+    device = {"type": "file", "options": {"file_path": "stdout"}}
+    cluster.play("build", "-e", json.dumps({"holdfast_audit": [device]}))
+    pids = [cluster.pid(name) for name in names]
+    for playbook in ("build", "upgrade", "rolling_restart"):
+        assert "holdfast_audit" in cluster.play(playbook, fails=True).output
+    assert devices() == [["file/"]] * 3
+    assert [cluster.pid(name) for name in names] == pids
+    cluster.play("build", "-e", json.dumps({"holdfast_audit": []}))
+    assert devices() == [[]] * 3
+    assert cluster.play("build").changed == 0
 
 
 def test_clean_leaves_nothing(cluster: LocalCluster) -> None:

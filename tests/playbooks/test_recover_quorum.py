@@ -105,8 +105,8 @@ def test_key_holders_finish_a_recovery(built_cluster: LocalCluster) -> None:
     without_token = (*CONFIRMED, *no_keys, "-e", "holdfast_leave_sealed=true")  # Enough until the survivor leads.
     arguments = (*without_token, "-e", f"holdfast_token_file={token}")
     for sealed, options in (("n2", without_token), ("n1,n3", arguments)):
-        said = " ".join(cluster.play("recover_quorum", *options, fails=True).output.split())
-        assert f"unseal with --limit {sealed}, holdfast_partial=true" in said
+        output = " ".join(cluster.play("recover_quorum", *options, fails=True).output.split())
+        assert f"unseal with --limit {sealed}, holdfast_partial=true" in output
         cluster.play("unseal", "--limit", sealed, "-e", "holdfast_partial=true")
     cluster.play("recover_quorum", *arguments)
     check_whole(cluster)
