@@ -105,9 +105,9 @@ class TokenEntry:
         """Return whether the token has expired."""
         return self.expires is not None and self.expires <= (time.time() if now is None else now)
 
-    def remaining(self) -> int:
-        """Return the remaining TTL in whole seconds, or 0 if the token never expires."""
-        return 0 if self.expires is None else max(0, round(self.expires - time.time()))
+    def remaining(self, now: float) -> int:
+        """Return the TTL that remains at `now` in whole seconds, or 0 if the token never expires."""
+        return 0 if self.expires is None else max(0, round(self.expires - now))
 
 
 _FIELDS = frozenset(item.name for item in fields(TokenEntry)) - {"more"}
@@ -127,8 +127,11 @@ class Client:
     identity_policies: Sequence[str] = ()
 
 
-def auth_body(token: str, entry: TokenEntry, identity_policies: Sequence[str] = ()) -> dict[str, Any]:
-    """Return the `auth` field of a response that issues or renews a token."""
+def auth_body(token: str, entry: TokenEntry, identity_policies: Sequence[str], granted_at: float) -> dict[str, Any]:
+    """Return the `auth` field of a response that issues or renews a token.
+
+    As in Vault, `lease_duration` is the TTL that was granted, however long it took to store the token.
+    """
     return {
         "client_token": token,
         "accessor": entry.accessor,
@@ -136,7 +139,7 @@ def auth_body(token: str, entry: TokenEntry, identity_policies: Sequence[str] = 
         "token_policies": entry.policies,
         **({"identity_policies": list(identity_policies)} if identity_policies else {}),
         "metadata": entry.meta,
-        "lease_duration": entry.remaining(),
+        "lease_duration": entry.remaining(granted_at),
         "renewable": entry.renewable,
         "entity_id": entry.entity_id,
         "token_type": entry.type,

@@ -197,7 +197,8 @@ class TokenPaths(BackendType):
         for name in entry.policies:
             if not await self._has_policy(name):
                 warnings.append(f'Policy "{name}" does not exist')
-        return Response(auth=await self._auth(token, entry), warnings=warnings or None, display_name=entry.display_name)
+        auth = await self._auth(token, entry, entry.creation_time)
+        return Response(auth=auth, warnings=warnings or None, display_name=entry.display_name)
 
     def _is_batch(self, data: dict[str, Any], role: Record | None) -> bool:
         """Return whether a request creates a batch token. Raises ApiError 400 if its fields do not fit its type."""
@@ -218,8 +219,8 @@ class TokenPaths(BackendType):
                 raise ApiError(400, f'batch tokens cannot have "{name}" set')
         return True
 
-    async def _auth(self, token: str, entry: TokenEntry) -> dict[str, Any]:
-        return auth_body(token, entry, await self._identities.policies(entry.entity_id))
+    async def _auth(self, token: str, entry: TokenEntry, granted_at: float) -> dict[str, Any]:
+        return auth_body(token, entry, await self._identities.policies(entry.entity_id), granted_at)
 
     async def _described(self, token: str, entry: TokenEntry) -> Response:
         data = _about(token, entry)
@@ -296,7 +297,10 @@ class TokenPaths(BackendType):
         else:
             limits, lifetime = await self._renewal(known, request)
 
+        now = time.time()
+
         def change(entry: TokenEntry) -> None:
+            nonlocal now
             warnings.clear()
             now = time.time()
             seconds, capped = time_to_live(
@@ -314,7 +318,7 @@ class TokenPaths(BackendType):
             entry.last_renewal = now
 
         entry = await self._tokens.update(salted, change)
-        return Response(auth=await self._auth(token, entry), warnings=warnings or None)
+        return Response(auth=await self._auth(token, entry, now), warnings=warnings or None)
 
     async def _revoke_self(self, request: AuthRequest) -> None:
         _refuse_batch(_caller(request).entry, "revoked")
@@ -544,7 +548,7 @@ def _about(token: str, entry: TokenEntry) -> dict[str, Any]:
         "orphan": not entry.parent,
         "path": entry.path,
         "policies": entry.policies,
-        "ttl": entry.remaining(),
+        "ttl": entry.remaining(time.time()),
         "type": entry.type,
     }
     if entry.path != ROOT_TOKEN_PATH:

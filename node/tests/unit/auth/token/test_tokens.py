@@ -395,6 +395,18 @@ async def test_limits_on_token_creation_without_sudo(dev: Any, body: dict[str, A
     assert text in answer["errors"][0]
 
 
+async def test_a_slow_write_does_not_shorten_the_lease_duration(dev: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    await dev.call("POST", "sys/auth/userpass", {"type": "userpass"})
+    await dev.call("POST", "auth/userpass/users/ann", {"password": "secret", "token_ttl": "1h"})
+    # Each reading of the clock is a second later than the last.
+    seconds = itertools.count(time.time())
+    monkeypatch.setattr(time, "time", lambda: next(seconds))
+    _, login = await dev.call("POST", "auth/userpass/login/ann", {"password": "secret"}, token="")
+    created = await create(dev, {"policies": ["default"], "ttl": "1h"})
+    _, renewal = await dev.call("POST", "auth/token/renew-self", {"increment": "1h"}, created["client_token"])
+    assert [auth["lease_duration"] for auth in (login["auth"], created, renewal["auth"])] == [3600, 3600, 3600]
+
+
 async def test_token_ttls_and_their_caps(dev: Any) -> None:
     capped = await create(dev, {"policies": ["default"], "ttl": "1000h"})
     assert capped["lease_duration"] == 2764800
