@@ -441,9 +441,9 @@ releases:
       - The controller needs Python 3.11 and ansible-core 2.18, and hosts need Python
         3.9, because older versions get no security fixes. Install Ansible with a
         newer Python, and name a host's newer Python in ``ansible_python_interpreter``.
-      - build, grow, rolling_restart, upgrade - A run that would remove a server's
-        audit devices is refused if ``holdfast_audit`` is not set. Set it to an empty
-        list to remove them.
+      - build, grow, recover_quorum, rolling_restart, upgrade - A run that would remove
+        a server's audit devices is refused if ``holdfast_audit`` is not set. Set
+        it to an empty list to remove them.
       - build, grow, upgrade, holdfast_node - for Vault, a node ID may have only letters,
         digits, ``._-/`` and a port.
       - configure - compares aliases exactly if their auth method has ``case_sensitive_alias``.
@@ -527,6 +527,8 @@ releases:
         and leaves out the members that logins add to an external group.
       - migrate - accepts a token role with ``period``, ``explicit_max_ttl`` or ``bound_cidrs``
         in OpenBao 2.7.4.
+      - node - ``lease_duration`` is the TTL that a login, a new token or a renewal
+        was granted. A slow write made it a second shorter.
       - node - closes the connection after it has refused a chunked body that had
         arrived completely.
       - node - the web UI stores what its editor shows, with any line ends, and also
@@ -625,6 +627,7 @@ releases:
     - audit-kept.yml
     - differences.yml
     - drift.yml
+    - lease-duration.yml
     - libraries.yml
     - logins-only.yml
     - memory-files.yml

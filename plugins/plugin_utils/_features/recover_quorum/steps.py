@@ -13,7 +13,7 @@ import typing as t
 
 from ....module_utils._base import symptoms
 from ....module_utils._base.address import endpoint, url
-from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.errors import NothingChanged, RaftError, Refused
 from ....module_utils._base.symptoms import UNREACHED
 from ....module_utils._cluster.backup import history
 from ....module_utils._cluster.contents.version_changes import not_checked
@@ -61,6 +61,8 @@ def recover(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> Rec
     if "stage" not in plan:
         try:
             return _first_plan(inputs, run_module)
+        except NothingChanged:
+            raise
         except Refused as exc:
             raise RaftError(f"{exc}. Nothing was changed") from exc
     if plan["stage"] != "recover" or inputs.check_mode:
@@ -252,6 +254,7 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
     work["fencing"], work["fence_choices"] = fence.hosts_to_fence(inputs, hosts, decision, addresses, work["pruning"])
     auto_unseals = _report(inputs, decision.survivor.name)["auto_unseal"]
     starting = [host for host in hosts if host.installed and not host.lost]
+    build.check_audit_is_kept(inputs, [host.name for host in starting])
     preflight_hosts = []
     for host in sorted(starting, key=lambda host: host.name in _former_members(decision)):  # The old side may lead too.
         entry = preflight_host(inputs.members[host.name], inputs.hostvars[host.name], present=True)
