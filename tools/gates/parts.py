@@ -403,6 +403,9 @@ def select(names: t.Sequence[str], known: Gates) -> list[Part]:
     if unknown := [gate for gate in gates if gate not in known]:
         raise CannotList(f"there is no gate {unknown[0]}; there are {', '.join(known)}")
     parts = [part for gate in gates for part in known[gate]()]
+    # Without a product's binary, its tests cannot be listed, and one part stands for all of them.
+    unlisted = {part.name for part in parts if part.lacks}
+    names = [whole if (whole := re.sub("/[^@]*", "", name)) in unlisted else name for name in names]
     for name in names:
         if not any(name in part.names for part in parts):
             others = ", ".join(part.name for part in parts if part.gate == gate_of(name))

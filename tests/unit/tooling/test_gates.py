@@ -270,6 +270,14 @@ def test_the_gate_live_leaves_out_the_parts_that_repeat_ci(monkeypatch, version,
     assert [part.name for part in parts.select([name], parts.GATES)] == expected
 
 
+def test_the_parts_of_a_missing_product_are_incomplete(monkeypatch):
+    monkeypatch.setattr(parts, "collect", lambda *_arguments, **_settings: {"test_main.py": ["case"]})
+    monkeypatch.setattr(parts, "program_of", {"openbao": "", "vault": "Vault"}.get)
+    monkeypatch.setattr(parts, "version_of", str)
+    selected = parts.select(["live/main@openbao", "live/main@vault"], parts.GATES)
+    assert [(part.name, bool(part.lacks)) for part in selected] == [("live@openbao", True), ("live/main@vault", False)]
+
+
 def test_only_the_product_in_bao_bin_gets_the_older_program(monkeypatch):
     monkeypatch.setenv("BAO_BIN", "OpenBao")
     monkeypatch.setenv("BAO_BIN_OLDER", "older OpenBao")
