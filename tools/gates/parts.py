@@ -396,6 +396,14 @@ GATES: Gates = {
 }
 
 
+def _listed_name(name: str, parts: t.Sequence[Part]) -> str:
+    """Return `name`, or GATE@PRODUCT if that one part stands for all tests of a product whose binary is missing."""
+    gate_and_product = re.sub("/[^@]*", "", name)
+    if any(part.lacks and part.name == gate_and_product for part in parts):
+        return gate_and_product
+    return name
+
+
 def select(names: t.Sequence[str], known: Gates) -> list[Part]:
     """Return the parts of the named gates, and the parts that are named themselves. Without names, take all gates."""
     names = ["sanity/checkout" if name == "sanity-checkout" else name for name in names] or list(known)
@@ -403,9 +411,7 @@ def select(names: t.Sequence[str], known: Gates) -> list[Part]:
     if unknown := [gate for gate in gates if gate not in known]:
         raise CannotList(f"there is no gate {unknown[0]}; there are {', '.join(known)}")
     parts = [part for gate in gates for part in known[gate]()]
-    # Without a product's binary, its tests cannot be listed, and one part stands for all of them.
-    unlisted = {part.name for part in parts if part.lacks}
-    names = [whole if (whole := re.sub("/[^@]*", "", name)) in unlisted else name for name in names]
+    names = [_listed_name(name, parts) for name in names]
     for name in names:
         if not any(name in part.names for part in parts):
             others = ", ".join(part.name for part in parts if part.gate == gate_of(name))
