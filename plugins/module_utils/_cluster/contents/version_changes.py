@@ -55,6 +55,7 @@ DEPENDS_ON_CLIENTS = (
 )
 UNREADABLE_ADVICE = "Unseal any sealed namespace, run the playbook policies, and give the token holdfast-upgrade."
 MAY_MATTER = "This may matter, depending on what clients send."
+STILL_NAMED = "An object that you have checked or corrected may still be named."
 
 
 class Obstacle(t.NamedTuple):

@@ -110,8 +110,8 @@ def drill(order: Order, findings: dict[str, t.Any]) -> None:
             obstacles = " ".join(findings.pop("obstacles"))  # Otherwise the report repeats them as warnings.
             raise RaftError(
                 f"the snapshot is good, but the upgrade to {order.package} could lock clients out or grant them more. "
-                f"{obstacles} Then save a new snapshot, and run again. To accept all of "
-                f"this instead, set holdfast_override={override}"
+                f"{obstacles} Then save a new snapshot, and run again. {version_changes.STILL_NAMED} "
+                f"To accept all of this, set holdfast_override={override}"
             )
 
 

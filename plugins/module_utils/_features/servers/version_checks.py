@@ -13,7 +13,7 @@ from ..._base.overrides import DIFFERENCES, POSSIBLE_DIFFERENCES
 from ..._base.products import HOLDFAST
 from ..._base.text import shortened
 from ..._cluster.contents.reader import Reader
-from ..._cluster.contents.version_changes import Findings, Obstacle, examine, not_checked
+from ..._cluster.contents.version_changes import STILL_NAMED, Findings, Obstacle, examine, not_checked
 from ..._cluster.lists import Lists
 from ..._cluster.module_base import Caller, cluster_of
 from ..._cluster.session import read_node
@@ -82,7 +82,7 @@ def check_version(caller: Caller, version: str, overridden: t.Collection[str] = 
     if refused:
         check = DIFFERENCES if certain else POSSIBLE_DIFFERENCES
         heading = f"The change to version {version} could lock clients out or grant them more."
-        advice = f"Then run again. To accept all of this instead, set {check.setting}"
+        advice = f"Then run again. {STILL_NAMED} To accept all of this, set {check.setting}"
         raise RaftError("\n".join([heading, *refused, advice]), check.symptom)
 
 
