@@ -550,6 +550,8 @@ releases:
         The tasks of two hosts could destroy the quorum together.
       - raft_peer - removing a server that is gone is ``ok``, also if a member now
         runs on the host of that name.
+      - recover_quorum - advises to take lost hosts back with another run, which keeps
+        their old data. It named only the wiping of their data.
       - recover_secrets - removes no version of a secret whose ``max_versions`` is
         below its mount's.
       - restore, raft_snapshot - if ``previous.seal.key`` has the snapshot's key already,
@@ -638,6 +640,7 @@ releases:
     - pipeline.yml
     - plugins.yml
     - read-back.yml
+    - recovery-advice.yml
     - result-file.yml
     - settings-of-imports.yml
     - small-refusals.yml

@@ -268,7 +268,7 @@
       ansible.builtin.import_tasks: tasks/prune_rules.yml
       when: inventory_hostname in holdfast_plan.pruning
 
-    - name: Name the hosts that must be wiped
+    - name: Say what is left to do
       ansible.builtin.debug:
         msg: "{{ holdfast_plan.recovery_warnings }}"
       run_once: true

@@ -104,7 +104,7 @@ def check_preview(cluster: LocalCluster) -> None:
 def check_recovered(cluster: LocalCluster, arguments: tuple[str, ...]) -> None:
     """Finish the recovery of the cluster of `lose_two_of_four`, and check its result."""
     said = " ".join(cluster.play("recover_quorum", *arguments).output.split())
-    assert "Wipe the data directory of n1, n3 before" in said
+    assert "Keep the servers on n1, n3 stopped" in said
     assert cluster.members("n4") == {"n2": True, "n4": True}
     assert cluster.get("kv/late", "n2")["data"] == {"v": "kept"}
     assert [len(copies(cluster, name)) for name in ("n2", "n4")] == [1, 1]

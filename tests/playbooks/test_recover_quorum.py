@@ -52,7 +52,7 @@ def test_a_wiped_server_and_a_bare_host_join_the_survivor(built_cluster: LocalCl
     for folder in ("etc", "lib", "run", "log"):
         shutil.rmtree(cluster.state / "cluster" / folder / "n3")
     quorum_loss.wait_for_no_leader(cluster, "n2")
-    assert "Wipe the data directory" not in cluster.play("recover_quorum", *CONFIRMED).output
+    assert "Keep the servers on" not in cluster.play("recover_quorum", *CONFIRMED).output
     check_whole(cluster)
     assert [len(copies(cluster, name)) for name in ("n1", "n2", "n3")] == [0, 1, 0]
     assert list(cluster.state.glob("cluster-snapshots/*.snap"))

@@ -475,7 +475,7 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
 
 
 def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> list[str]:
-    """Name the hosts that must be wiped, and those that the operator must still take care of."""
+    """Name the hosts that have the old data, and those that the operator must still take care of."""
     names = {host.node_id: host.name for host in hosts}
     absent = [names.get(node_id, f"the host of {node_id}") for node_id in decision.absent]
     absent += [host.name for host in hosts if not host.reached and host.name not in absent]
@@ -490,15 +490,16 @@ def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: rec
         # The log does not say which version a member ran, because 0.2 and 0.3 have the same data format.
         exception = " Only a server of holdfast 0.3 or later leaves by itself, once it reaches the recovered cluster."
         warnings.append(
-            f"Wipe the data directory of {', '.join(absent)} before a server starts there again. Old members can elect "
-            f"their own leader, and writes would then be lost.{exception if decision.survivor.cluster_id else ''}"
+            f"Keep the servers on {', '.join(absent)} stopped. Old members can elect their own leader, and writes "
+            f"would then be lost.{exception if decision.survivor.cluster_id else ''} When the hosts are back, run "
+            "this playbook again without holdfast_remove, or wipe their data directories."
         )
     listed = [host for host in inputs.removed if host in inputs.groups[inputs.group]]
     if listed and not inputs.active_zone:
         join_method = "raft_join" if inputs.service else "the playbook build"
         warnings.append(
-            f"Take {', '.join(listed)} out of the inventory group {inputs.group}, or let a wiped or new host join with "
-            f"{join_method}."
+            f"Take {', '.join(listed)} out of the inventory group {inputs.group} if the loss is permanent, or let a "
+            f"wiped or new host join with {join_method}."
         )
     if without_service := [host.name for host in hosts if host.reached and not host.lost and not host.installed]:
         warnings.append(

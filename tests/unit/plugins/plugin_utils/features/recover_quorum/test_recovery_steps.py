@@ -175,8 +175,9 @@ def test_a_lost_host_that_responds_is_emptied_and_not_started():
         ["n4", "n5"],
     )
     assert [host["host"] for host in run.servers.asked[-1][1]["hosts"]] == ["n1", "n2"]
-    wipe, take_out = found["recovery_warnings"]
-    assert wipe.startswith("WARNING: Wipe the data directory of n4, n5 before")
+    old_data, take_out = found["recovery_warnings"]
+    assert old_data.startswith("WARNING: Keep the servers on n4, n5 stopped")
+    assert "again without holdfast_remove" in old_data
     assert take_out.startswith("WARNING: Take n3, n4, n5 out of the inventory group")
 
 
