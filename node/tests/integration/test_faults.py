@@ -7,6 +7,7 @@ No acknowledged write is lost, and errors are readable.
 from __future__ import annotations
 
 import contextlib
+import errno
 import json
 import os
 import random
@@ -119,11 +120,16 @@ def make_disk_cluster(tmp_path: Path) -> Iterator[Callable[[dict[str, Path], int
 
 
 def ballast(mount: Path) -> Path:
-    """Fill the file system completely and return the filler file."""
+    """Fill the file system completely and return the filler file. A server may write to it at the same time."""
     path = mount / "ballast"
-    free = os.statvfs(mount)
-    with path.open("wb") as file:
-        os.posix_fallocate(file.fileno(), 0, free.f_bavail * free.f_frsize)
+    block = bytes(1024 * 1024)
+    with path.open("wb", buffering=0) as file:
+        try:
+            while True:
+                file.write(block)
+        except OSError as error:
+            if error.errno != errno.ENOSPC:
+                raise
     return path
 
 
