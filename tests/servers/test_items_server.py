@@ -155,7 +155,7 @@ def test_a_secret_with_the_key_path_comes_back_or_fails(server):
 
 
 @pytest.mark.parametrize(
-    ("path", "sent", "stored", "failed"),
+    ("altered", "sent", "stored", "failed"),
     [
         ("plain/a", "value-1", "other", "plain/a"),
         ("secret/data/team/db", "value-2", "other", "secret/team/db"),
@@ -165,11 +165,11 @@ def test_a_secret_with_the_key_path_comes_back_or_fails(server):
         (POLICY, "first", "second", POLICY),
     ],
 )
-def test_what_the_server_stores_differently_is_not_recovered(server, path, sent, stored, failed):
+def test_what_the_server_stores_differently_is_not_recovered(server, altered, sent, stored, failed):
     class Altering(LiveCluster):
-        def write(self, target, body):
+        def write(self, path, body):
             text = body if isinstance(body, str) else json.dumps(body)
-            super().write(target, text.replace(sent, stored) if target == path else text)
+            super().write(path, text.replace(sent, stored) if path == altered else text)
 
     run = Run(server, ["secret/", "plain/a", POLICY])
     for deleted in ("sys/mounts/secret", "plain/a", POLICY):

@@ -127,5 +127,6 @@ def test_the_shared_variables_are_parsed_once(directory: str, tmp_path: pathlib.
     loader.set_basedir(str(tmp_path / directory))
     cluster_hosts.LookupModule(loader).run([""], {}, planned="wanted")
     path = str(tmp_path / "playbooks/vars/plan.yml")
-    first, second = (loader.load_from_file(path, cache="vaulted", unsafe=True) for _ in range(2))
+    first = loader.load_from_file(path, cache="vaulted", unsafe=True)
+    second = loader.load_from_file(path, cache="vaulted", unsafe=True)
     assert first is second

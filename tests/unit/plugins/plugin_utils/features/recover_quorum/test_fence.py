@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import shlex
+import types
 
 import jinja2
 import pytest
@@ -25,7 +26,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans imp
 )
 
 OLD_PEERS = tuple(Peer(name, f"{name}:8201", True) for name in ("n1", "n2", "n3"))
-UNMOVED = {"n2": "n2:8201", "n3": "n3:8201"}
+UNMOVED = types.MappingProxyType({"n2": "n2:8201", "n3": "n3:8201"})
 MOVED = {"n2": "n2:8202", "n3": "n3:8202"}
 
 
