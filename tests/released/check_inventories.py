@@ -24,7 +24,7 @@ from versions import LATEST
 HERE = Path(__file__).resolve().parent
 
 # The changelog's upgrade steps, as replacements in the recorded inventory and requests.
-UPGRADE_STEPS = {"apps/data/web, write_only:": "apps/data/web, create_only:"}
+UPGRADE_STEPS: dict[str, str] = {}
 
 
 class Site:

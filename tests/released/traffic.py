@@ -136,6 +136,8 @@ def use_tokens(client: hvac.Client) -> None:
     tokens.lookup(auth["client_token"])
     tokens.renew(auth["client_token"], increment="2h")
     tokens.renew_accessor(auth["accessor"], increment="2h")
+    holder = hvac.Client(client.url, token=auth["client_token"], session=client.session)
+    holder.write_data("auth/token/renew-self", data={"increment": "3h", "extend_only": True})
     client.sys.get_capabilities(["apps/data/web"], token=auth["client_token"])
     tokens.revoke(auth["client_token"])
     client.sys.unwrap(tokens.create(policies=["app"], ttl="1h", wrap_ttl="1h")["wrap_info"]["token"])
@@ -147,6 +149,7 @@ def use_logins(client: hvac.Client) -> dict[str, dict[str, str]]:
         client.sys.enable_auth_method(method)
     client.sys.tune_auth_method("approle", default_lease_ttl="1h")
     client.write_data("sys/auth/userpass/tune", data={"user_lockout_config": {"lockout_threshold": "7"}})
+    client.write_data("sys/auth/kubernetes/tune", data={"case_sensitive_alias": "false"})
 
     approle = client.auth.approle
     approle.create_or_update_approle("web", token_policies=["app"], token_ttl="1h", token_bound_cidrs=[LOOPBACK])

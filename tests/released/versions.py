@@ -14,5 +14,6 @@ COMMITS = {
     "0.8.0": "d4d7e99b8532baef04706b482e8695bb28f6b0ab",
     "0.9.0": "400163eeb1b9ba29d9f6e6c6361f75edc7076602",
     "0.10.0": "2a2cca7fb4d8f78664a822e6a2bd351869d8766d",
+    "0.11.0": "4ead51efc9dbab72437b09c948fe2d4c16adf0fb",
 }
 LATEST = list(COMMITS)[-1]

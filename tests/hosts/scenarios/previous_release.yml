@@ -16,7 +16,7 @@ steps:
   # Soon after a release, the checkout has the same version, or even the same server. `next` always differs.
   - release: next
   - play: status
-    prints: &previous_version '(True True \S*0\.10\.0 .*){3}'
+    prints: &previous_version '(True True \S*0\.11\.0 .*){3}'
   - play: upgrade
     away: 1
   - shell: cat /etc/holdfast/default/turn  # The restart lock was taken over SSH, with sudo.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# An inventory for version 0.10.0. The check adds the hosts.
+# An inventory for version 0.11.0. The check adds the hosts.
 holdfast:
   vars:
     holdfast_cluster_name: shop
@@ -13,10 +13,11 @@ holdfast:
       - {type: file, options: {file_path: stdout}}
     shop_password: only-for-tests
     holdfast_config_prune: [auth/approle/role]
+    holdfast_config_drift_ignore: [sys/auth/ldap, sys/policies/acl/team-*]
     holdfast_config:
       - {path: sys/mounts/apps, data: {type: kv-v2, description: Secrets of applications}}
       - {path: apps/config, data: {max_versions: 20}}
-      - {path: apps/data/web, write_only: {data: {password: "{{ shop_password }}"}}}
+      - {path: apps/data/web, create_only: {data: {password: "{{ shop_password }}"}}}
       - {path: apps/metadata/web, data: {custom_metadata: {team: web}}}
       - {path: sys/policies/acl/web, data: {policy: 'path "apps/data/web" { capabilities = ["read"] }'}}
       - path: sys/policies/acl/personal
@@ -32,6 +33,7 @@ holdfast:
       - {path: identity/entity/name/ann, data: {policies: [personal], aliases: {userpass: ann}}}
       - {path: identity/group/name/web, data: {policies: [web], member_entities: [ann]}}
       - {path: sys/auth/kubernetes, data: {type: kubernetes}}
+      - {path: sys/auth/kubernetes/tune, data: {case_sensitive_alias: false}}
       - path: auth/kubernetes/role/web
         data: {bound_service_account_names: web, bound_service_account_namespaces: shop, audience: shop, policies: web}
       - {path: auth/approle/role/batch, data: {role_name: batch, bound_cidr_list: 192.0.2.0/24}}
