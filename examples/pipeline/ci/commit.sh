@@ -13,5 +13,7 @@ fi
 git config user.name Pipeline
 git config user.email pipeline@example.invalid
 git commit --quiet --message "Record the cluster's files [skip ci]"
-git pull --quiet --rebase origin main
-git push --quiet origin HEAD:main
+git pull --quiet --rebase origin refs/heads/main
+# Git would take a tag named HEAD or main for either side of HEAD:main. A pattern matches only full names.
+git update-ref refs/recorded/main HEAD
+git push --quiet origin 'refs/recorded/*:refs/heads/*'
