@@ -51,13 +51,18 @@ def test_one_build_lets_the_application_read_its_secret(
     home = pathlib.Path(page["holdfast_home"]).expanduser()
     home.parent.mkdir()
     home.symlink_to(cluster.variables["holdfast_home"])
-    build, change = (line for block in blocks("console") for line in block.splitlines())
+    build, create_secret_id, change = (line for block in blocks("console") for line in block.splitlines())
     assert build.endswith(" holdfast.raft.build")
     output = cluster.play("build", "--diff").output
     assert "configuration: 5 objects, 5 written" in output
     role_id = (tmp_path / ".holdfast" / "production" / "app.role-id").read_text().strip()
     assert role_id not in output
     assert "change-me" not in output
+
+    alone = f"! holdfast write auth/approle/login role_id={role_id} 2>&1"
+    assert "secret" in typed(cluster, tmp_path, alone), "the role ID is no credential"
+    typed(cluster, tmp_path, create_secret_id.replace("python", shlex.quote(sys.executable)))
+    assert (tmp_path / "app.secret-id").stat().st_mode & 0o077 == 0
 
     (program,) = blocks("python")
     (tmp_path / "app.py").write_text(program)
