@@ -29,6 +29,8 @@ description:
   - The token needs permission to read every path, and to write those that differ. With O(objects[].write_only), that
     includes C(holdfast-config/record) and C(holdfast-config/secret-hashes). Check mode needs only the permissions to
     read, and says what it has not compared without the latter secret.
+  - Without O(show_drift), check mode also goes on if the token may not read an object that can show a credential, such
+    as a KV secret, an entity or a role ID. It names those in RV(not_compared).
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -167,8 +169,8 @@ secrets_sent:
   sample: [auth/userpass/users/ann]
   version_added: 0.11.0
 not_compared:
-  description: The paths whose secrets were not compared, because the token may not read their hashes. Only check mode
-    has any.
+  description: The paths that were not compared in full, because the token may not read their credentials or the hashes
+    of their secrets. Only check mode has any.
   returned: success
   type: list
   elements: str
@@ -221,8 +223,11 @@ drift:
       type: dict
       sample: {token_period: 3600}
 policies:
-  description: The texts of the policies C(holdfast-config-read) for check mode and C(holdfast-config-write) for real
-    runs, by their names. With C(default), each grants what these entries and O(show_drift) need.
+  description:
+    - The texts of three policies for these entries, by their names. A token needs one of them, and C(default).
+    - C(holdfast-config-read) is for check mode, and shows no credential.
+    - C(holdfast-config-drift) is for check mode with O(show_drift). It shows role IDs and the declared secrets.
+    - C(holdfast-config-write) is for real runs.
   returned: with O(show_policies)
   type: dict
   sample: {holdfast-config-read: 'path "sys/auth" { capabilities = ["read"] }'}
@@ -291,16 +296,16 @@ def counts_of(result: t.Mapping[str, t.Any], entry_count: int, check_mode: bool)
     return f"configuration: {entry_count} {noun}, {', '.join(counts) or unchanged}"
 
 
-def about_secrets(result: t.Mapping[str, t.Any], check_mode: bool) -> list[str]:
+def about_secrets(sent: t.Sequence[str], job: Namespace, check_mode: bool) -> list[str]:
     """Return the lines that name the entries whose secrets were sent, or were not compared."""
     lines = []
-    if result["secrets_sent"]:
+    if sent:
         verb = "would be sent" if check_mode else "sent"
-        lines.append(f"secrets {verb} to: {', '.join(result['secrets_sent'])}")
-    if result["not_compared"]:
-        lines.append(
-            f"secrets not compared, as this token may not read their hashes: {', '.join(result['not_compared'])}"
-        )
+        lines.append(f"secrets {verb} to: {', '.join(sent)}")
+    if without_hashes := job.paths(lambda run: run.partly_compared):
+        lines.append(f"secrets not compared, as this token may not read their hashes: {', '.join(without_hashes)}")
+    if skipped := job.paths(lambda run: sorted(run.skipped)):
+        lines.append(f"not compared in full, as this token may not read credentials: {', '.join(skipped)}")
     return lines
 
 
@@ -317,7 +322,12 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         resend = [entries.api_path(path) for path in params["resend"]]
         ignored = Ignored.parse(params["drift_ignore"])
         configuration = entries.Configuration(
-            wanted, prune, resend, params["resend_write_only"], params["allow_unmount"]
+            wanted,
+            prune,
+            resend,
+            params["resend_write_only"],
+            params["allow_unmount"],
+            may_skip_credentials=module.check_mode and not params["show_drift"],
         )
         leader = module_base.cluster_of(module).leader()
         token.renew(leader)
@@ -344,12 +354,12 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         for warning in job.warnings:
             module_base.warn(module, warning)
     result = outcome(changes if module.check_mode else job.done)
-    result["not_compared"] = job.paths(lambda run: run.partly_compared)
+    result["not_compared"] = job.paths(lambda run: dict.fromkeys([*run.partly_compared, *sorted(run.skipped)]))
     result["msg"] = counts_of(result, len(wanted), module.check_mode)
     summary = [result["msg"]]
     if module.check_mode:
         summary += obstacles(job)
-    summary += about_secrets(result, module.check_mode)
+    summary += about_secrets(result["secrets_sent"], job, module.check_mode)
     if params["show_drift"]:
         result["drift"] = [item.as_dict() for item in drift]
         summary += [f"drift: {item.describe()}" for item in drift] or ["drift: none"]

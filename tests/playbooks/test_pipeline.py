@@ -220,7 +220,8 @@ def test_a_team_runs_its_cluster_from_pull_requests(team):
     team.post("auth/token/revoke-self", root_token)
     team.job("GitHub", "nightly", MAIN)
     for claims in (BRANCH, FORK):
-        assert "auth/ci/login has failed" in team.job("GitLab", "apply", claims, fails=True)
+        for name in ("apply", "nightly"):
+            assert "auth/ci/login has failed" in team.job("GitLab", name, claims, fails=True)
 
     team.edit(CONFIGURATION, lambda values: values.update(holdfast_node_hcl='storage "file" {}'))
     team.merge()

@@ -3,17 +3,15 @@
 
 from __future__ import annotations
 
-import base64
 import json
 import re
 from unittest import mock
 
 import pytest
-import yaml
-from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature
-from framework import ROOT, used_vault
+from framework import used_vault
+from framework.access import ACL, example_entries, ship_policies, signed_token, token_with
 from framework.configurations import PASSWORD, RULES, apply, entry
 from framework.products import IS_OPENBAO, LIVE, PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
@@ -21,15 +19,12 @@ from framework.single_server import HOLDFAST, SingleServer
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.contents.source import Source
 from ansible_collections.holdfast.raft.plugins.module_utils._features.configure.entries import Entry
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drift import fields as drift_fields
-from ansible_collections.holdfast.raft.plugins.modules import config_export, snapshot_token, upgrade_rules
+from ansible_collections.holdfast.raft.plugins.modules import config_export
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
-EXAMPLE = ROOT / "examples" / "pipeline"
-FILES = ROOT / "playbooks" / "files"
-ACL = "sys/policies/acl/"
 AUTOPILOT = "sys/storage/raft/autopilot/configuration"
 READS_APPS = '\npath "apps/*" { capabilities = ["read"] }\n'
-READING = "holdfast-config-read"
+DRIFT = "holdfast-config-drift"
 
 
 @pytest.fixture(params=PRODUCTS)
@@ -38,15 +33,11 @@ def server(request, tmp_path):
         yield started
 
 
-def token_with(server, *policies):
-    return server.call("auth/token/create", policies=policies)["auth"]["client_token"]
-
-
 def printed_reader(server, entries, **options):
-    """Store the printed policies, and return a token with the one that reads."""
+    """Store the printed policies, and return a token with the one for the drift report."""
     for name, text in apply(server, *entries, check=True, show_policies=True, **options)["policies"].items():
         server.call(ACL + name, policy=text)
-    return token_with(server, READING)
+    return token_with(server, DRIFT)
 
 
 def drift(server, entries, **options):
@@ -60,31 +51,6 @@ def widen(server, name, rules=READS_APPS):
     server.call(ACL + name, policy=server.read(ACL + name)["policy"] + rules)
 
 
-def example_entries():
-    """Return the configuration of the example pipeline, with its templates filled in."""
-    variables = yaml.safe_load((EXAMPLE / "inventory/group_vars/all.yml").read_text())
-    key = ec.generate_private_key(ec.SECP256R1()).public_key()
-    pem = key.public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
-    variables["ci_issuer"] = {"jwt_validation_pubkeys": [pem.decode().strip()]}
-
-    def filled(template):
-        file = re.search(r"policies/[\w-]+\.hcl", template[1])
-        return json.dumps((EXAMPLE / file[0]).read_text() if file else variables[template[1]])
-
-    return json.loads(re.sub(r'"\{\{ (.*?) \}\}"', filled, json.dumps(variables["holdfast_config"])))
-
-
-def ship_policies(server):
-    """Do what the playbooks policies and snapshot_schedule do through the API."""
-    texts = {path.stem: path.read_text() for path in (FILES / "policies").glob("*.hcl")}
-    run_module(snapshot_token.main, server.options(state="role"))
-    run_module(snapshot_token.main, server.options(host="n1", policy=texts["snapshot"]))
-    texts["members"] += (FILES / "snapshot_role.hcl").read_text()
-    texts["upgrade"] += run_module(upgrade_rules.main, server.options())["rules"]
-    for name, text in texts.items():
-        server.call(f"{ACL}holdfast-{name}", policy=text)
-
-
 def test_the_example_has_no_drift_until_someone_changes_it_by_hand(server):
     entries = example_entries()
     server.call("sys/mounts/former", type="ssh")
@@ -95,7 +61,7 @@ def test_the_example_has_no_drift_until_someone_changes_it_by_hand(server):
     server.call("auth/approle/login", role_id=role_id, **server.call("auth/approle/role/web/secret-id")["data"])
     server.call("apps/data/web/database", data={"password": PASSWORD})
     server.call("pki/issue/web", common_name="a.example")
-    job = token_with(server, *server.read("auth/ci/role/check")["token_policies"])
+    job = token_with(server, *server.read("auth/ci/role/nightly")["token_policies"])
     applying_job = token_with(server, *server.read("auth/ci/role/apply")["token_policies"])
     for token in (server.token, job, applying_job, printed_reader(server, entries)):
         assert drift(server, entries, token=token) == {}
@@ -132,7 +98,7 @@ def test_the_example_has_no_drift_until_someone_changes_it_by_hand(server):
     server.call(f"{ACL}holdfast-debug", policy=RULES)
     server.call(f"{ACL}holdfast-seal", policy=RULES)
     widen(server, "default")
-    widen(server, READING)
+    widen(server, DRIFT)
     widen(server, "holdfast-upgrade", '\npath "apps/data/web/config" { capabilities = ["read"] }')
     widen(server, "holdfast-metrics", '\npath "sys/metrics" { policy = "write" }')
     server.call("sys/auth/token/tune", passthrough_request_headers=["Authorization"])
@@ -141,7 +107,7 @@ def test_the_example_has_no_drift_until_someone_changes_it_by_hand(server):
     server.call("identity/group/name/admins", policies=["admin"])
     added = (f"{ACL}holdfast-debug", "pki/roles/any", "auth/token/roles/any", "sys/auth/token")
     found |= dict.fromkeys((*added, "identity/entity/name/eve", "identity/group/name/admins"), "no_entry")
-    altered = ("default", READING, "holdfast-upgrade", "holdfast-seal", "holdfast-metrics")
+    altered = ("default", DRIFT, "holdfast-upgrade", "holdfast-seal", "holdfast-metrics")
     found |= dict.fromkeys((*(ACL + name for name in altered), "auth/token/roles/holdfast-snapshot"), "altered")
     assert drift(server, entries, token=job) == found
     assert not apply(server, *entries, show_drift=True)["deleted"]
@@ -173,7 +139,7 @@ def test_what_the_token_cannot_list_is_drift_unless_another_tool_manages_it(serv
         rule = 'path "auth/approle/role/" {\n capabilities = ["list"]\n list_scan_response_keys_filter_path = "a"\n}'
         server.call(f"{ACL}filtering", policy=rule.replace('"a"', '"{{ .path }}{{ .key }}"'))
         server.call("auth/approle/role/hidden")
-        token = token_with(server, READING, "filtering")
+        token = token_with(server, DRIFT, "filtering")
         assert drift(server, entries, token=token, drift_ignore=ignored)["sys/policies"] == "unreadable"
         widen(server, "filtering", f'\npath "{ACL}filtering" {{ capabilities = ["read"] }}')
         assert drift(server, entries, token=token, drift_ignore=ignored) == unreadable
@@ -231,17 +197,6 @@ def test_logins_cause_no_drift_in_a_declared_group_but_an_alias_or_a_display_nam
     assert drift(server, entries) == dict.fromkeys(
         ("auth/cert/certs/Web", "identity/group/name/admins"), "undeclared_fields"
     )
-
-
-def signed_token(key, claims):
-    """Return a JWT with the algorithm ES256."""
-
-    def encoded(data):
-        return base64.urlsafe_b64encode(data).rstrip(b"=")
-
-    text = b".".join(encoded(json.dumps(part).encode()) for part in ({"alg": "ES256"}, claims))
-    numbers = decode_dss_signature(key.sign(text, ec.ECDSA(hashes.SHA256())))
-    return (text + b"." + encoded(b"".join(number.to_bytes(32, "big") for number in numbers))).decode()
 
 
 def test_the_number_of_requests_does_not_grow_with_the_roles_and_policies(server, monkeypatch):

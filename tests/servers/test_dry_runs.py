@@ -15,8 +15,16 @@ from ansible_collections.holdfast.raft.plugins.module_utils._features.configure 
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 
 warnings = configurations.warnings
-READING, WRITING = "holdfast-config-read", "holdfast-config-write"
+READING, DRIFT, WRITING = "holdfast-config-read", "holdfast-config-drift", "holdfast-config-write"
 PRUNE = ["sys/policies/acl", "auth/approle/role", "apps/metadata"]
+WITH_CREDENTIALS = {
+    "apps/data/settings",
+    "auth/approle/role/web",
+    "auth/userpass/users/ann",
+    "identity/entity/name/ann",
+    "identity/entity/name/bob",
+    "identity/group/name/web",
+}
 
 
 @pytest.fixture(params=PRODUCTS)
@@ -60,22 +68,30 @@ def configuration(ttl=600, member="ann"):
     ]
 
 
-def tokens_for(server, entries, **options):
-    """Store the policies that a dry run prints, and return a token for each."""
+def tokens_for(server, entries, names=(READING, WRITING), **options):
+    """Store these policies as a dry run prints them, and return a token for each."""
     policies = apply(server, *entries, check=True, show_policies=True, **options)["policies"]
     tokens = []
-    for name in (READING, WRITING):
+    for name in names:
         server.call(f"sys/policies/acl/{name}", policy=policies[name])
         tokens.append(server.call("auth/token/create", policies=[name])["auth"]["client_token"])
     return tokens
 
 
+def compared_diffs(diffs):
+    return [diff for diff in diffs if diff["after_header"] not in WITH_CREDENTIALS]
+
+
 def test_the_printed_policies_suffice_and_grant_nothing_else(server, warnings):
-    reader, writer = tokens_for(server, configuration(), prune=PRUNE)
+    branch, reader, writer = tokens_for(server, configuration(), (READING, DRIFT, WRITING), prune=PRUNE)
     for entries in (configuration(), configuration(900, "bob")):
         predicted = apply(server, *entries, prune=PRUNE, check=True, token=reader)
         diffs = apply(server, *entries, prune=PRUNE, check=True)["diff"]
         assert predicted["diff"] == [diff for diff in diffs if diff["after_header"] not in predicted["not_compared"]]
+        on_branch = apply(server, *entries, prune=PRUNE, check=True, token=branch)
+        assert set(on_branch["not_compared"]) <= WITH_CREDENTIALS
+        assert compared_diffs(on_branch["diff"]) == compared_diffs(diffs)
+        assert "auth/approle/role/web" in on_branch["written"], "its other fields are compared"
         assert predicted["summary"][1].startswith("This token could not apply these changes: permission denied")
         _counts, line = apply(server, *entries, prune=PRUNE, check=True, token=writer)["summary"]
         assert line.startswith("secrets would be sent to: ")
@@ -88,6 +104,11 @@ def test_the_printed_policies_suffice_and_grant_nothing_else(server, warnings):
             "secrets not compared, as this token may not read their hashes: auth/userpass/users/ann",
             "drift: none",
         ]
+        result = apply(server, *entries, prune=PRUNE, check=True, token=branch)
+        assert (result["changed"], set(result["not_compared"])) == (False, WITH_CREDENTIALS)
+        for options in ({"check": True, "show_drift": True}, {"check": False}):
+            with pytest.raises(ModuleFailed, match="Nothing was configured: permission denied"):
+                apply(server, *entries, token=branch, **options)
         server.call("auth/approle/role/stale", token_ttl=5)
         server.call("apps/data/old/stale", data={"a": "b"})
     assert [text for text in warnings if "token" in text] == []
@@ -99,7 +120,8 @@ def test_the_printed_policies_suffice_and_grant_nothing_else(server, warnings):
         assert capabilities(reader, path) == ["deny"], path
         assert sorted(capabilities(writer, path)) == (["create", "update"] if path == "apps/data/web" else ["deny"])
     assert capabilities(reader, "holdfast-config/secret-hashes") == ["deny"]
-    assert not {"create", "update", "delete"} & set(server.read(f"sys/policies/acl/{READING}")["policy"].split('"'))
+    for name in (READING, DRIFT):
+        assert not {"create", "update", "delete"} & set(server.read(f"sys/policies/acl/{name}")["policy"].split('"'))
     with pytest.raises(ModuleFailed, match=r"no policy can name only apps/data/a\*"):
         apply(server, entry("apps/data/a*", data={"a": 1}), check=True, show_policies=True)
 
@@ -211,8 +233,9 @@ if IS_OPENBAO:
             with pytest.raises(ModuleFailed, match="cannot have write_only"):
                 apply(server, *entries, entry("team/kv/b", {"v": PASSWORD}))
             assert server.read("sys/namespaces/team") is None
-            reader, writer = tokens_for(server, entries)
+            branch, reader, writer = tokens_for(server, entries, (READING, DRIFT, WRITING))
             settles(server, *entries, token=writer)
+            assert apply(server, *entries, check=True, token=branch)["not_compared"] == ["team/kv/a"]
             server.call("team/sys/mounts/extra", type="kv")
             result = apply(server, *entries, check=True, show_drift=True, token=reader)
             assert [item["path"] for item in result["drift"]] == ["team/sys/mounts/extra"]

@@ -9,6 +9,7 @@ holdfast_persistent_paths: "{{ lookup('ansible.builtin.env', 'SNAPSHOT_DIR') }}"
 
 # For GitLab. Put in your server and the ID of your project.
 ci_issuer: {oidc_discovery_url: "https://gitlab.example"}
+ci_project_claim: project_id
 ci_any_branch: {project_id: "22"}
 ci_main_branch:
   project_id: "22"
@@ -19,6 +20,7 @@ ci_main_branch:
 
 # For GitHub. Put in the ID of your repository, because its name can pass to another one.
 # ci_issuer: {oidc_discovery_url: "https://token.actions.githubusercontent.com"}
+# ci_project_claim: repository_id
 # ci_any_branch: {repository_id: "74"}
 # ci_main_branch: {repository_id: "74", ref: refs/heads/main, environment: production, event_name: [push, schedule]}
 
@@ -28,15 +30,26 @@ holdfast_config:
   - {path: auth/ci/config, data: "{{ ci_issuer }}"}
   - path: sys/policies/acl/ci-read
     data: {policy: "{{ lookup('ansible.builtin.file', repository ~ '/policies/ci-read.hcl') }}"}
+  - path: sys/policies/acl/ci-drift
+    data: {policy: "{{ lookup('ansible.builtin.file', repository ~ '/policies/ci-drift.hcl') }}"}
   - path: sys/policies/acl/ci-write
     data: {policy: "{{ lookup('ansible.builtin.file', repository ~ '/policies/ci-write.hcl') }}"}
   - path: auth/ci/role/check
     data:
       role_type: jwt
-      user_claim: sub
+      user_claim: "{{ ci_project_claim }}"  # All branches share one entity, which is not that of the jobs below.
       bound_audiences: [production]
       bound_claims: "{{ ci_any_branch }}"
       token_policies: [ci-read, holdfast-status]
+      token_ttl: 10m
+      token_max_ttl: 1h
+  - path: auth/ci/role/nightly
+    data:
+      role_type: jwt
+      user_claim: sub
+      bound_audiences: [production]
+      bound_claims: "{{ ci_main_branch }}"
+      token_policies: [ci-read, ci-drift, holdfast-status]
       token_ttl: 10m
       token_max_ttl: 1h
   - path: auth/ci/role/apply
@@ -45,7 +58,7 @@ holdfast_config:
       user_claim: sub
       bound_audiences: [production]
       bound_claims: "{{ ci_main_branch }}"
-      token_policies: [ci-read, ci-write, holdfast-members, holdfast-upgrade]
+      token_policies: [ci-read, ci-drift, ci-write, holdfast-members, holdfast-upgrade]
       token_ttl: 10m
       token_max_ttl: 4h
 

@@ -84,7 +84,8 @@ class Configuration:
     """The entries and the options of a run.
 
     `resend` has the paths to write even if nothing differs. With `resend_all`, so are all entries that have write-only
-    fields.
+    fields. With `may_skip_credentials`, which is only for dry runs, an object with a credential is not compared if the
+    token may not read it.
     """
 
     entries: t.Sequence[Entry]
@@ -92,6 +93,7 @@ class Configuration:
     resend: t.Sequence[str] = ()
     resend_all: bool = False
     allow_unmount: bool = False
+    may_skip_credentials: bool = False
 
 
 def texts_in(value: t.Any) -> t.Iterator[str]:

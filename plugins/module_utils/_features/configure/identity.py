@@ -15,7 +15,7 @@ import re
 import typing as t
 
 from ..._base import kv
-from ..._base.errors import NotFound, RaftError
+from ..._base.errors import Forbidden, NotFound, RaftError
 from ..._http.client import Client
 from . import mounts, values
 from .change import Change
@@ -24,7 +24,8 @@ from .mounts import Table
 
 PATH = re.compile(r"identity/(entity|group)/name/.+")
 ALIASES = "aliases"
-MEMBERS = {"member_entities": "entity", "member_groups": "group"}  # Each field with the kind of its members.
+MEMBER_ENTITIES = "member_entities"
+MEMBERS = {MEMBER_ENTITIES: "entity", "member_groups": "group"}  # Each field with the kind of its members.
 NAMED = (ALIASES, *MEMBERS)
 
 
@@ -40,8 +41,11 @@ def api_fields(entry: Entry) -> Entry:
     return dataclasses.replace(entry, data=data) if kind_of(entry) else entry
 
 
-def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
-    """Raise RaftError if an alias or a member cannot be set. `table` includes the mounts that the run will enable."""
+def check(client: Client, entries: t.Sequence[Entry], table: Table, may_skip_entities: bool = False) -> None:
+    """Raise RaftError if an alias or a member cannot be set. `table` includes the mounts that the run will enable.
+
+    With `may_skip_entities`, a member is accepted if it is an entity that the token may not read.
+    """
     declared = {entry.path.lower() for entry in entries}
     earlier: set[str] = set()
     owners: dict[tuple[str, str, str], str] = {}
@@ -64,11 +68,21 @@ def check(client: Client, entries: t.Sequence[Entry], table: Table) -> None:
             for path in member_paths(entry, field):
                 if path.lower() in earlier:
                     continue
-                if path.lower() in declared or not _read(client, path):
+                may_skip = may_skip_entities and field == MEMBER_ENTITIES
+                if path.lower() in declared or _is_missing(client, path, may_skip):
                     raise RaftError(
                         f"{entry.path} has the member {path}, which must exist or be declared in an earlier entry"
                     )
         earlier.add(entry.path.lower())
+
+
+def _is_missing(client: Client, path: str, may_skip: bool) -> bool:
+    try:
+        return not _read(client, path)
+    except Forbidden:
+        if may_skip:
+            return False
+        raise
 
 
 def _problem(entry: Entry) -> str:

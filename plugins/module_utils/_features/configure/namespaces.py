@@ -127,7 +127,7 @@ class Namespace:
             children = {name: Namespace(self._leader, self._waiter, part) for name, part in parts.items()}
         own_needs = [*permissions.of(own, table), *of_mounts(prefix, table)]
         for name, child in children.items():
-            own_needs.append(permissions.Need(NAMESPACES + name, ["read"]))
+            own_needs.append(permissions.Need(NAMESPACES + name, ["read"], permissions.READING_POLICY))
             for need in child.needs(of_mounts, f"{prefix}{name}/"):
                 own_needs.append(need._replace(path=f"{name}/{need.path}"))
         return own_needs

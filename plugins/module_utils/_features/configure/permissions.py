@@ -13,22 +13,24 @@ import typing as t
 
 from ..._base import kv
 from ..._base.errors import RaftError
-from . import ca, identity, mounts, objects, record
+from . import ca, credentials, identity, mounts, objects, record
 from .client import NEEDS_SUDO
 from .entries import POLICIES, Configuration, Entry
 
 READING_POLICY = "holdfast-config-read"
+DRIFT_POLICY = "holdfast-config-drift"
 WRITING_POLICY = "holdfast-config-write"
+PRINTED = (READING_POLICY, DRIFT_POLICY, WRITING_POLICY)  # Each also has the rules of those before it.
 WILDCARD = re.compile(r"\*|(^|/)\+(/|$)|\{\{|\$\{")
 WRITES = ("create", "update")
 
 
 class Need(t.NamedTuple):
-    """Capabilities on a path of a policy. A dry run has no use for them if `is_for_changes` is true."""
+    """Capabilities on a path of a policy. `policy` is the first of the printed ones that grants them."""
 
     path: str
     capabilities: t.Sequence[str]
-    is_for_changes: bool = False
+    policy: str = DRIFT_POLICY
 
 
 OfMounts = t.Callable[[str, mounts.Table], t.Iterable[Need]]  # It takes the prefix of a namespace, and its mounts.
@@ -40,11 +42,12 @@ class _Needs:
 
     items: list[Need] = dataclasses.field(default_factory=list)
 
-    def to_compare(self, path: str, *capabilities: str) -> None:
-        self.items.append(Need(path, with_sudo(path, capabilities)))
+    def to_compare(self, path: str, *capabilities: str, shows_credential: bool = False) -> None:
+        policy = DRIFT_POLICY if shows_credential else READING_POLICY
+        self.items.append(Need(path, with_sudo(path, capabilities), policy))
 
     def to_change(self, path: str, *capabilities: str) -> None:
-        self.items.append(Need(path, with_sudo(path, capabilities), is_for_changes=True))
+        self.items.append(Need(path, with_sudo(path, capabilities), WRITING_POLICY))
 
 
 def with_sudo(path: str, capabilities: t.Sequence[str]) -> t.Sequence[str]:
@@ -61,7 +64,7 @@ def of(wanted: Configuration, table: mounts.Table) -> list[Need]:
     for path in ("sys/mounts", "sys/auth", record.PATH):
         needs.to_compare(path, "read")
     # Pruning and the drift report make sure that no policy of the token shortens its lists.
-    for name in ("default", READING_POLICY, WRITING_POLICY):
+    for name in ("default", *PRINTED):
         needs.to_compare(f"{POLICIES}/{name}", "read")
     needs.to_change(record.PATH, *WRITES)
     needs.to_change(record.PRIVATE_PATH, "read", *WRITES)
@@ -74,10 +77,7 @@ def of(wanted: Configuration, table: mounts.Table) -> list[Need]:
         else:
             _add_object(needs, entry, table)
     for directory in wanted.prune:
-        needs.to_compare(f"{directory}/*", "list")
-        needs.to_change(f"{directory}/*", "delete")
-        if not kv.version(table.get(mounts.containing(table, directory), {})):
-            needs.to_compare(f"{directory}/*", "read")
+        _add_pruned(needs, directory, wanted.entries, table)
     # OpenBao puts some names in lower case before it checks a request, but not in sys/capabilities-self.
     return [*needs.items, *(need._replace(path=objects.canonical_path(need.path, table)) for need in needs.items)]
 
@@ -91,22 +91,47 @@ def _add_mount(needs: _Needs, entry: Entry) -> None:
     needs.to_change(f"{entry.path}/tune", "update")
 
 
+def _add_pruned(needs: _Needs, directory: str, entries: t.Sequence[Entry], table: mounts.Table) -> None:
+    """Add the needs of a pruned directory. Its objects are read only to show what their deletion removes."""
+    mount = table.get(mounts.containing(table, directory), {})
+    everything = f"{directory}/*"
+    needs.to_change(everything, "delete")
+    if kv.version(mount) or directory == POLICIES:
+        needs.to_compare(everything, *(["list"] if kv.version(mount) else ["list", "read"]))
+        return
+    # The paths below an object can give credentials, such as a role's role-id.
+    needs.to_compare(everything, "list", "read", shows_credential=True)
+    if credentials.in_list(directory):
+        return
+    children = f"{directory}/+"  # This rule takes precedence, so it repeats the other capabilities.
+    samples = [Entry(children), *(entry for entry in entries if entry.path.rpartition("/")[0] == directory)]
+    needs.to_compare(children, "read", shows_credential=any(credentials.in_object(entry, table) for entry in samples))
+    needs.to_compare(children, "list")
+    needs.to_change(children, "delete")
+    # An AppRole mount has no subfolders, but lists the accessors of secret IDs.
+    needs.to_compare(f"{directory}/" if mount.get("type") == "approle" else everything, "list")
+
+
 def _add_object(needs: _Needs, entry: Entry, table: mounts.Table) -> None:
     mount = mounts.containing(table, entry.path)
-    needs.to_compare(objects.metadata_path(entry, table) or objects.source_of(entry, table), "read")
+    if metadata_path := objects.metadata_path(entry, table):
+        needs.to_compare(metadata_path, "read")
+    else:
+        needs.to_compare(objects.source_of(entry, table), "read", shows_credential=credentials.in_object(entry, table))
     needs.to_change(entry.path, *(WRITES if entry.present else ["delete"]))
-    if "role_id" in entry.data and mounts.route_of(table, entry.path, ["auth/approle/role/{}"]):
-        needs.to_compare(f"{entry.path}/role-id", "read")
+    if "role_id" in entry.data and mounts.route_of(table, entry.path, [credentials.APPROLE]):
+        needs.to_compare(f"{entry.path}/role-id", "read", shows_credential=True)
     if "issuer_ref" in entry.data and table.get(mount, {}).get("type") == "pki":
         needs.to_compare(f"{mount}issuers/", "list")
     kind = identity.kind_of(entry)
     if not kind:
         return
     for field, member_kind in identity.MEMBERS.items():
+        has_role_ids = field == identity.MEMBER_ENTITIES
         if field in entry.data:
-            needs.to_compare(f"identity/{member_kind}/id/+", "read")
+            needs.to_compare(f"identity/{member_kind}/id/+", "read", shows_credential=has_role_ids)
         for path in identity.member_paths(entry, field):
-            needs.to_compare(path, "read")
+            needs.to_compare(path, "read", shows_credential=has_role_ids)
     if identity.ALIASES in entry.data:
         needs.to_change(f"identity/lookup/{kind}", "update")
         needs.to_change(f"identity/{kind}-alias", "update")
@@ -133,10 +158,10 @@ def _add_ca(needs: _Needs, entry: Entry, mount: str) -> None:
 
 
 def policies(needs: t.Sequence[Need]) -> dict[str, str]:
-    """Return the texts of the policy for dry runs and of the one for real runs, by their names."""
+    """Return the texts of the policies for dry runs, for the drift report and for real runs, by their names."""
     texts = {}
-    for name in (READING_POLICY, WRITING_POLICY):
-        texts[name] = _text([need for need in needs if name == WRITING_POLICY or not need.is_for_changes])
+    for count, name in enumerate(PRINTED, 1):
+        texts[name] = _text([need for need in needs if need.policy in PRINTED[:count]])
     return texts
 
 

@@ -12,12 +12,12 @@ import functools
 import typing as t
 
 from ..._base import kv
-from ..._base.errors import ApiError, OutcomeUnknown, RaftError, Refused
+from ..._base.errors import ApiError, Forbidden, OutcomeUnknown, RaftError, Refused
 from ..._base.waiter import Waiter
 from ..._cluster import capabilities
 from ..._cluster.workers import for_each
 from ..._http.client import Client
-from . import accessors, ca, identity, misplaced, mounts, objects, permissions, pruning, spelling, writing
+from . import accessors, ca, credentials, identity, misplaced, mounts, objects, permissions, pruning, spelling, writing
 from .change import Change
 from .client import BulkClient, ConfigClient
 from .entries import POLICIES, Configuration, Entry, suggestion
@@ -43,6 +43,7 @@ class Run:
     Call `plan`, the two checks, and then `write` and `delete` unless in check mode. `done` lists the changes that were
     made, also after an error. After `plan`, `unrecorded` and `partly_compared` name the objects of which it is unknown
     whether they have their secrets: because they have no hashes, or because the token may not read those.
+    `skipped` names the objects and pruned directories that were not compared in full, because they have credentials.
     """
 
     def __init__(self, client: ConfigClient, waiter: Waiter, wanted: Configuration, table: mounts.Table) -> None:
@@ -56,6 +57,7 @@ class Run:
         self.done: list[Change] = []
         self.unrecorded: list[str] = []
         self.partly_compared: list[str] = []
+        self.skipped: set[str] = set()
         self.future_table = mounts.after(table, wanted.entries)
         self._record = Record(client, table)
         self._values = WriteOnlyValues(self._record, wanted, table)
@@ -79,7 +81,7 @@ class Run:
             self.warnings += accessors.check(entry, future)
             misplaced.check_object(entry, future)
         self._check_names(future)
-        identity.check(self.client, self._objects, future)
+        identity.check(self.client, self._objects, future, self.wanted.may_skip_credentials)
         self._check_absent()
         check_place(self.entries, future)
         self._values.compare(future)
@@ -335,6 +337,18 @@ class Run:
             return objects.compare(client, self.waiter, entry, table)
         return objects.with_hidden_fields(Change(entry, None, secret=objects.is_secret(entry, table)), table)
 
+    def _compare_permitted(self, client: Client, entry: Entry, table: mounts.Table) -> Change | None:
+        """Compare an object as far as a token without access to credentials can, if the run accepts such a token."""
+        try:
+            return self._compare(client, entry, table)
+        except Forbidden:
+            if not self.wanted.may_skip_credentials:
+                raise
+            self.skipped.add(entry.path)
+            if credentials.in_object(entry, table) and not objects.metadata_path(entry, table):
+                return None
+        return self._compare(client, credentials.public_part(entry, table), table)
+
     def _settled(self, change: Change, table: mounts.Table) -> Change:
         """Return a comparison without the fields that only seem to differ."""
         if change.actual and not self._record.knows(change.entry.path) and objects.generates_key(change.entry, table):
@@ -350,7 +364,8 @@ class Run:
         entries = self._objects
 
         def compare_with(client: Client, first: int) -> list[Change]:
-            return [self._settled(self._compare(client, entry, table), table) for entry in entries[first::count]]
+            changes = [self._compare_permitted(client, entry, table) for entry in entries[first::count]]
+            return [self._settled(change, table) for change in changes if change]
 
         def compare_share(first: int) -> list[Change]:
             url, settings = self.client.url, self.client.settings
@@ -364,7 +379,7 @@ class Run:
         for share in for_each(range(count), compare_share):
             for change in share:
                 changes_by_path[change.entry.path] = change
-        self._comparisons = [changes_by_path[entry.path] for entry in entries]
+        self._comparisons = [changes_by_path[entry.path] for entry in entries if entry.path in changes_by_path]
         return self._comparisons
 
     def _pruned(self, table: mounts.Table) -> list[Change]:
@@ -374,7 +389,7 @@ class Run:
             if not mounts.containing(table, directory) and not directory.startswith(BUILT_IN):
                 raise RaftError(f"{directory} cannot be pruned, because no mount serves it; check its spelling")
             if self._is_served(directory, table):
-                paths += pruning.undeclared(self.client, self.waiter, directory, self.entries, table)
+                paths += self._undeclared(directory, table)
             elif mounts.containing(table, directory) in self._table:
                 raise RaftError(
                     f"{directory} cannot be pruned in the run that upgrades its mount; upgrade first, and then prune"
@@ -385,6 +400,15 @@ class Run:
             if path in own_policies:
                 self.warnings.append(f"{path} is not pruned, because the token of this run has that policy")
         return [self._deletion(path, table) for path in dict.fromkeys(paths) if path not in own_policies]
+
+    def _undeclared(self, directory: str, table: mounts.Table) -> list[str]:
+        try:
+            return pruning.undeclared(self.client, self.waiter, directory, self.entries, table)
+        except Forbidden:
+            if not (self.wanted.may_skip_credentials and credentials.in_list(directory)):
+                raise
+        self.skipped.add(directory)
+        return []
 
     def _deletion(self, path: str, table: mounts.Table) -> Change:
         """Return the deletion of a pruned object, with its fields unless it is a secret or cannot be read."""

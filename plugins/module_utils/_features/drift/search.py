@@ -115,7 +115,7 @@ class Search:
         for path in self._undeclared([POLICIES + name for name in policy_names(self._reader)]):
             name = path[len(POLICIES) :]
             original = known.get(name)
-            if self._is_root and name in (permissions.READING_POLICY, permissions.WRITING_POLICY):
+            if self._is_root and name in permissions.PRINTED:
                 with contextlib.suppress(RaftError):  # For some entries, no policy can be printed.
                     original = originals.printed(printed_policies()[name])
             if original is None:

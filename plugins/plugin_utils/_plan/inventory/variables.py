@@ -280,7 +280,9 @@ SETTINGS = {
         "bool", "Also list the objects without an entry, and undeclared fields that are not defaults.", default="false"
     ),
     "holdfast_config_show_policies": Setting(
-        "bool", "Also print the policies that a dry run and a real run of holdfast_config need.", default="false"
+        "bool",
+        "Also print the policies that a dry run, the drift report and a real run of holdfast_config need.",
+        default="false",
     ),
     "holdfast_export_file": Setting(
         "path", "The file on the controller that gets the cluster's configuration or, in adopt, its new inventory."
