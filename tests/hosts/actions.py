@@ -212,7 +212,8 @@ class Actions:
 
     def publish_plugins(self, entries: list[str]) -> None:
         """Put these plugins of BAO_PLUGINS on a signed mirror, for holdfast_plugins in later plays."""
-        self._lab.variables.update(plugins.publish(entries, self._lab.place / "plugins"))
+        executables = {entry: plugins.executable(entry) for entry in entries}
+        self._lab.variables.update(plugins.publish(executables, self._lab.place / "plugins"))
 
     def key_service(self, seal: str) -> None:
         """Start moto's AWS KMS, and give later plays the seal `awskms` with its key."""

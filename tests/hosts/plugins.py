@@ -50,16 +50,16 @@ def missing(entries: t.Collection[str]) -> str:
     return ""
 
 
-def publish(entries: t.Iterable[str], place: pathlib.Path) -> dict[str, str]:
-    """Put plugins into `place` in their publisher's layout, and return the variables to install them from there."""
+def publish(executables: t.Mapping[str, pathlib.Path], place: pathlib.Path) -> dict[str, str]:
+    """Put the executable of each entry into `place` in the publisher's layout. Return the variables to install them."""
     with contextlib.closing(Signer()) as signer:
-        for entry in entries:
+        for entry, path in executables.items():
             name, version = entry.split()
             program = f"openbao-plugin-{name}_linux_{TARGETS[platform.machine()]}"
             archive = place / f"{name}-v{version}" / f"{program}.tar.gz"
             archive.parent.mkdir(parents=True)
             with tarfile.open(archive, "w:gz", compresslevel=1) as tar:
-                tar.add(executable(entry).resolve(), program)
+                tar.add(path.resolve(), program)
             pathlib.Path(f"{archive}.sig").write_bytes(signer.gpg("--detach-sign", content=archive.read_bytes()))
         (place / "key.asc").write_bytes(signer.key)
     return {"holdfast_release_mirror": place.as_uri(), "holdfast_release_key": f"{place}/key.asc"}

@@ -9,6 +9,8 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
+import os
+import re
 import shutil
 import subprocess
 import sys
@@ -19,6 +21,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import plugin_mirror
 from check_data import run_check
 from faults import report
 from files import FOLDER, RELEASE_FILE, SECRET_PATH, Controller, declared_users, edit_texts
@@ -28,6 +31,9 @@ from sets import NEW, unpack
 HERE = Path(__file__).resolve().parent
 JOB = "ansible_collections.holdfast.raft.plugins.module_utils._features.snapshot.job"
 JOB_CLUSTER_PORT = 26081
+OPENBAO_CONFIGURATION = "holdfast/etc/holdfast1/openbao.hcl"
+
+Check = Callable[[Path, Path], Iterator[str]]
 
 
 def adopted(checkout: Path, folder: Path) -> Iterator[str]:
@@ -128,27 +134,73 @@ def unfinished_migration(checkout: Path, folder: Path) -> Iterator[str]:
 def write_only(checkout: Path, folder: Path) -> Iterator[str]:
     """Check that the recorded hashes still tell a changed password from an unchanged one, once they are moved."""
     with Controller(checkout, folder).stopping_servers() as controller:
-        server = controller.client()
-
-        def logs_in(name: str, password: str) -> bool:
-            return server.ask("POST", f"auth/userpass/login/{name}", {"password": password}).status == 200
-
-        def shows_hashes() -> bool:
-            return b"users/ann" in server.require("GET", "holdfast-config/record").body
-
         controller.play("build")
-        if shows_hashes():
+        if b"users/ann" in controller.client().require("GET", "holdfast-config/record").body:
             yield "the hashes stay where dry runs read them"
-        controller.play("configure", holdfast_config=declared_users(ann="first of ann", bob="second of bob"))
-        if not logs_in("ann", "chosen by ann"):
-            yield "an unchanged password is sent again"
-        if not logs_in("bob", "second of bob"):
-            yield "a changed password is not sent"
+        yield from change_one_password(controller)
+
+
+def secret_hashes(checkout: Path, folder: Path) -> Iterator[str]:
+    """Check that the hashes in holdfast-config/secret-hashes still tell a changed password from an unchanged one."""
+    controller = Controller(checkout, folder)
+    server = controller.client()
+    try:
+        server.start()
+        server.unseal(json.loads((folder / "holdfast/secrets/init.json").read_text())["keys"])
+        wait_for(server.active, "the server must serve")
+        yield from change_one_password(controller)
+    finally:
+        server.stop()
+
+
+def change_one_password(controller: Controller) -> Iterator[str]:
+    """Change the declared password of bob. ann has chosen her own, which must stay."""
+
+    def logs_in(name: str, password: str) -> bool:
+        return controller.client().ask("POST", f"auth/userpass/login/{name}", {"password": password}).status == 200
+
+    controller.play("configure", holdfast_config=declared_users(ann="first of ann", bob="second of bob"))
+    if not logs_in("ann", "chosen by ann"):
+        yield "an unchanged password is sent again"
+    if not logs_in("bob", "second of bob"):
+        yield "a changed password is not sent"
 
 
 def installed(checkout: Path, folder: Path) -> Iterator[str]:
     """Check that the role keeps the installation of a stopped OpenBao, and sets disable_standby_reads."""
-    replace_program(folder)
+    replace_program(folder, stand_in("2.6.2"), RELEASE_FILE)
+    yield from configure_again(Controller(checkout, folder))
+    if "disable_standby_reads = true" not in (folder / OPENBAO_CONFIGURATION).read_text().splitlines():
+        yield "the role does not set disable_standby_reads"
+
+
+def plugins(checkout: Path, folder: Path) -> Iterator[str]:
+    """Check that the role declares the plugins of a stopped OpenBao, and keeps the files that its catalog names."""
+    executable = Path("/bin/true")
+    replace_program(folder, stand_in("2.7.4"), plugin_mirror.RELEASE_FILE)
+    replace_plugins(folder, executable)
+    catalog_files = values_of("command", (folder / OPENBAO_CONFIGURATION).read_text())
+    with plugin_mirror.publishing(folder, executable):
+        yield from configure_again(Controller(checkout, folder, cache=folder / "cache"))
+    configuration = (folder / OPENBAO_CONFIGURATION).read_text()
+    (directory,) = map(Path, values_of("plugin_directory", configuration))
+    for name in sorted({*catalog_files, *values_of("command", configuration)}):
+        if not os.access(directory / name, os.X_OK) or (directory / name).read_bytes() != executable.read_bytes():
+            yield f"the plugin directory lacks {name}"
+    for mount in plugin_mirror.MOUNTS:
+        blocks = "".join(re.findall(rf'plugin "auth" "{mount}" {{.*?}}', configuration, re.DOTALL))
+        if f"v{plugin_mirror.VERSION}" not in values_of("version", blocks):
+            yield f"the role does not declare the plugin of auth/{mount}"
+
+
+def values_of(setting: str, configuration: str) -> list[str]:
+    """Return the texts that a configuration gives to a setting, in any block."""
+    return re.findall(rf'^ *{setting} = "(.*)"$', configuration, re.MULTILINE)
+
+
+def configure_again(controller: Controller) -> Iterator[str]:
+    """Check that the roles write the configuration of a stopped OpenBao again, and keep its program."""
+    folder = controller.folder
     program = folder / "holdfast/opt/current/bin/bao"
     installed_at = program.stat().st_mtime_ns
     roles = ["holdfast.raft.holdfast_pki", "holdfast.raft.holdfast_node"]
@@ -157,23 +209,24 @@ def installed(checkout: Path, folder: Path) -> Iterator[str]:
     variables = {"holdfast_node_state": "configured", "holdfast_node_log_level": "warn"}
     for kind, name in (("ca", "ca.pem"), ("cert", "holdfast1.pem"), ("key", "holdfast1.key")):
         variables[f"holdfast_node_tls_{kind}_src"] = str(folder / "holdfast/pki" / name)
-    Controller(checkout, folder).play(str(folder / "play.yml"), **variables)
+    controller.play(str(folder / "play.yml"), **variables)
     if program.stat().st_mtime_ns != installed_at:
         yield "the role takes the installation for damaged"
-    lines = (folder / "holdfast/etc/holdfast1/openbao.hcl").read_text().splitlines()
-    if 'log_level = "warn"' not in lines:
+    if values_of("log_level", (folder / OPENBAO_CONFIGURATION).read_text()) != ["warn"]:
         yield "the role does not write the configuration"
-    if "disable_standby_reads = true" not in lines:
-        yield "the role does not set disable_standby_reads"
 
 
-def replace_program(folder: Path) -> None:
-    """Put a stand-in in the place of OpenBao's program, and its hash and size in the place of the recorded ones."""
+def stand_in(version: str) -> bytes:
+    """Return an executable that passes for this version of OpenBao."""
+    return Path("/bin/true").read_bytes() + f"github.com/openbao/openbao {version}".encode()
+
+
+def replace_program(folder: Path, content: bytes, release_file: str) -> None:
+    """Put `content` in the place of OpenBao's program, and its hash and size in the place of the recorded ones."""
     home = folder / "holdfast/opt/current"
-    content = Path("/bin/true").read_bytes() + b"github.com/openbao/openbao 2.6.2"
     (home / "bin/bao").write_bytes(content)
     (home / "bin/bao").chmod(0o755)
-    with zipfile.ZipFile(folder / RELEASE_FILE, "w") as release:
+    with zipfile.ZipFile(folder / release_file, "w") as release:
         release.writestr("bao", content)
     digest = hashlib.sha256(content)
     (home / ".complete").write_text(digest.hexdigest())
@@ -183,10 +236,22 @@ def replace_program(folder: Path) -> None:
         record.write_text(record.read_text().replace(recorded, f"{encoded},{len(content)}"))
 
 
-CHECKS: dict[str, Callable[[Path, Path], Iterator[str]]] = {
+def replace_plugins(folder: Path, executable: Path) -> None:
+    """Put an executable into each plugin's file, and its hash in the place of the recorded one."""
+    content = executable.read_bytes()
+    for path in (folder / "holdfast/opt/plugins").iterdir():
+        path.write_bytes(content)
+    configuration = folder / OPENBAO_CONFIGURATION
+    (recorded,) = set(values_of("sha256sum", configuration.read_text()))
+    configuration.write_text(configuration.read_text().replace(recorded, hashlib.sha256(content).hexdigest()))
+
+
+CHECKS: dict[str, Check] = {
     "adopted": adopted,
     "installed": installed,
     "installed-without-record": installed,
+    "plugins": plugins,
+    "secret-hashes": secret_hashes,
     "snapshot-job": snapshot_job,
     "unfinished-migration": unfinished_migration,
     "unfinished-restore": unfinished_restore,
@@ -194,9 +259,12 @@ CHECKS: dict[str, Callable[[Path, Path], Iterator[str]]] = {
 }
 
 
-def check(checkout: Path, archive: Path, change: Callable[[Path], object] | None = None) -> list[str]:
-    """Check a copy of a set, and return the faults. `change` can damage that copy first."""
+def check(
+    checkout: Path, archive: Path, change: Callable[[Path], object] | None = None, examine: Check | None = None
+) -> list[str]:
+    """Check a copy of a set, and return the faults. `change` can damage it first, and `examine` replaces its check."""
     name = archive.name.removesuffix(".tar.xz")
+    examine = examine or CHECKS[name]
     # Servers keep their recorded ports, so another run of the same set waits.
     with locked(name), tempfile.TemporaryDirectory(prefix="holdfast-released-") as place:
         folder = Path(place)
@@ -204,7 +272,7 @@ def check(checkout: Path, archive: Path, change: Callable[[Path], object] | None
         edit_texts(folder, lambda text: text.replace(FOLDER, place))
         if change:
             change(folder)
-        return run_check(f"{archive.parts[-3]} {name}", lambda: list(CHECKS[name](checkout, folder)))
+        return run_check(f"{archive.parts[-3]} {name}", lambda: list(examine(checkout, folder)))
 
 
 def main() -> int:

@@ -42,19 +42,22 @@ def edit_texts(folder: Path, edit: Callable[[str], str]) -> None:
 class Controller:
     """The controller of the local clusters that inventory.yml in `folder` describes, each with one server.
 
-    It runs the playbooks in `collections`, by default those of `checkout`.
+    It runs the playbooks in `collections`, by default those of `checkout`. They keep their downloads in `cache`.
     """
 
-    def __init__(self, checkout: Path, folder: Path, collections: Path | None = None) -> None:
+    def __init__(
+        self, checkout: Path, folder: Path, collections: Path | None = None, cache: Path | None = None
+    ) -> None:
         self.checkout, self.folder = checkout, folder
         self.collections = collections or checkout / "build"
+        self.cache = cache or checkout / ".state" / "cache"
 
     def start(self, playbook: str, *flags: str, **variables: Any) -> subprocess.Popen[str]:
         """Start a playbook, whose output goes to a pipe."""
         variables |= {
             "ansible_connection": "local",
             "ansible_python_interpreter": sys.executable,
-            "holdfast_node_archive_cache": str(self.checkout / ".state" / "cache"),
+            "holdfast_node_archive_cache": str(self.cache),
         }
         command = [self.checkout / ".venv/bin/ansible-playbook", "-i", self.folder / "inventory.yml", playbook]
         settings = environment(
@@ -82,13 +85,18 @@ class Controller:
         return output
 
     def client(self, group: str = "holdfast") -> Server:
-        """Return a client of a group's server, with the stored root token."""
+        """Return a client of a group's server, with the stored root token. It can also start a stopped holdfast."""
         (host,) = json.loads((self.folder / "inventory.yml").read_text())[group]["hosts"].values()
         port = int(host["holdfast_node_api_addr"].rpartition(":")[2])
         home = self.folder / group
-        server = Server(self.checkout / ".venv/bin/holdfast", home / "unused", port, home / "pki/ca.pem")
+        config = home / "etc" / f"{group}1" / "holdfast.hcl"
+        server = Server(self.checkout / ".venv/bin/holdfast", config, port, home / "pki/ca.pem")
         server.token = json.loads((home / "secrets/init.json").read_text())["root_token"]
         return server
+
+    def stop_servers(self) -> None:
+        for state in self.folder.glob("*/run/*/state.json"):
+            make(self.checkout, state.parents[2], 0, "stop", f"NODE={state.parent.name}")
 
     @contextlib.contextmanager
     def stopping_servers(self) -> Iterator[Controller]:
@@ -96,5 +104,4 @@ class Controller:
         try:
             yield self
         finally:
-            for state in self.folder.glob("*/run/*/state.json"):
-                make(self.checkout, state.parents[2], 0, "stop", f"NODE={state.parent.name}")
+            self.stop_servers()

@@ -4,6 +4,7 @@
     BAO_BIN=OPENBAO CHECKOUT/.venv/bin/python make_files.py CHECKOUT VERSION SET …
 
 CHECKOUT is a clone of that version after `make venv`. The sets in scenarios/ need what `make hosts` needs.
+The set `plugins` also needs BAO_PLUGINS.
 """
 
 from __future__ import annotations
@@ -22,6 +23,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import plugin_mirror
 from faults import Fault
 from files import FOLDER, RELEASE_FILE, SECRET_PATH, Controller, declared_users, edit_texts
 from servers import environment, locked
@@ -122,11 +124,15 @@ def unfinished_migration(checkout: Path, folder: Path) -> None:
     remove_programs(folder)
 
 
+def pack_openbao(path: Path) -> None:
+    with zipfile.ZipFile(path, "w") as release:
+        release.write(os.environ["BAO_BIN"], "bao")
+
+
 def installed(checkout: Path, folder: Path, first_version: str = "") -> None:
     """Build an OpenBao, and leave out its program. With `first_version`, that version's playbook runs first."""
     write_inventory(folder, {"holdfast": 26070}, holdfast_release=str(folder / RELEASE_FILE))
-    with zipfile.ZipFile(folder / RELEASE_FILE, "w") as release:
-        release.write(os.environ["BAO_BIN"], "bao")
+    pack_openbao(folder / RELEASE_FILE)
     with tempfile.TemporaryDirectory() as place, Controller(checkout, folder).stopping_servers() as controller:
         if first_version:
             copy_collection(checkout, COMMITS[first_version], Path(place))
@@ -136,10 +142,33 @@ def installed(checkout: Path, folder: Path, first_version: str = "") -> None:
     (folder / "holdfast/opt/current/bin/bao").unlink()
 
 
-def write_only(checkout: Path, folder: Path) -> None:
+def plugins(checkout: Path, folder: Path) -> None:
+    """Build an OpenBao with a mount of each plugin, and change both after a snapshot. Leave out all programs."""
+    write_inventory(folder, {"holdfast": 26096}, **plugin_mirror.variables(folder))
+    pack_openbao(folder / plugin_mirror.RELEASE_FILE)
+    with (
+        tempfile.TemporaryDirectory() as cache,
+        plugin_mirror.publishing(folder, plugin_mirror.real_plugin()),
+        Controller(checkout, folder, cache=Path(cache)).stopping_servers() as controller,
+    ):
+        controller.play("build")
+        server = controller.client()
+        for mount in plugin_mirror.MOUNTS:
+            server.require("POST", f"sys/auth/{mount}", {"type": mount})
+            server.require("POST", f"auth/{mount}/groups/staff", {"policies": "in-the-snapshot"})
+        controller.play("snapshot", holdfast_snapshot_file=str(folder / plugin_mirror.SNAPSHOT_FILE))
+        for mount in plugin_mirror.MOUNTS:
+            controller.client().require("POST", f"auth/{mount}/groups/staff", {"policies": "after-the-snapshot"})
+    (folder / plugin_mirror.RELEASE_FILE).unlink()
+    (folder / "holdfast/opt/current/bin/bao").unlink()
+    for path in (folder / "holdfast/opt/plugins").iterdir():
+        path.write_bytes(b"")  # The name and the mode stay.
+
+
+def write_only(checkout: Path, folder: Path, port: int) -> None:
     """Apply the passwords of two users. One of them then changes hers, so a second sending would show."""
     entries = declared_users(ann="first of ann", bob="first of bob")
-    write_inventory(folder, {"holdfast": 26090}, holdfast_config=entries)
+    write_inventory(folder, {"holdfast": port}, holdfast_config=entries)
     with Controller(checkout, folder).stopping_servers() as controller:
         controller.play("build")
         controller.client().require("POST", "auth/userpass/users/ann/password", {"password": "chosen by ann"})
@@ -164,7 +193,9 @@ def main() -> None:
         "unfinished-migration": lambda folder: unfinished_migration(checkout, folder),
         "installed": lambda folder: installed(checkout, folder),
         "installed-without-record": lambda folder: installed(checkout, folder, "0.5.0"),
-        "write-only": lambda folder: write_only(checkout, folder),
+        "write-only": lambda folder: write_only(checkout, folder, 26090),
+        "secret-hashes": lambda folder: write_only(checkout, folder, 26094),
+        "plugins": lambda folder: plugins(checkout, folder),
     }
     for name in sys.argv[3:]:
         with locked(name), tempfile.TemporaryDirectory(prefix="holdfast-files-") as folder:

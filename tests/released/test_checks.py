@@ -410,9 +410,9 @@ def faults_of_files(name: str, pattern: str, old: str, new: str) -> list[str]:
         assert old in path.read_text()
         path.write_text(path.read_text().replace(old, new))
 
-    archive = HERE / "0.9.0" / "files" / f"{name}.tar.xz"
+    (archive,) = HERE.glob(f"*/files/{name}.tar.xz")
     faults = check_files.check(Path(PROGRAM).absolute().parents[2], archive, change)
-    return [fault.removeprefix(f"0.9.0 {name}: ") for fault in faults]
+    return [fault.removeprefix(f"{archive.parts[-3]} {name}: ") for fault in faults]
 
 
 @pytest.mark.parametrize(
@@ -442,6 +442,32 @@ def test_an_adoption_that_is_not_whole(pattern: str, old: str, new: str, fault: 
 )
 def test_an_installation_that_is_not_whole(name: str, pattern: str, old: str, fault: str) -> None:
     assert faults_of_files(name, pattern, old, "") == [fault]
+
+
+def test_a_plugin_that_is_left_behind() -> None:
+    """Name another plugin directory, and only the first plugin."""
+
+    def change(folder: Path) -> None:
+        inventory = json.loads((folder / "inventory.yml").read_text())
+        variables = inventory["holdfast"]["vars"]
+        variables["holdfast_node_settings"] = {"plugin_directory": str(folder / "other")}
+        variables["holdfast_plugins"].pop()
+        (folder / "inventory.yml").write_text(json.dumps(inventory))
+
+    archive = HERE / "0.11.0/files/plugins.tar.xz"
+    assert check_files.check(Path(PROGRAM).absolute().parents[2], archive, change) == [
+        "0.11.0 plugins: the plugin directory lacks holdfast-plugin-auth-partners-v0.2.0-4127a435",
+        "0.11.0 plugins: the role does not declare the plugin of auth/partners",
+    ]
+
+
+def test_hashes_that_differ_from_the_passwords(monkeypatch: pytest.MonkeyPatch) -> None:
+    entries = check_files.declared_users(ann="second of ann", bob="first of bob")
+    monkeypatch.setattr(check_files, "declared_users", lambda **_passwords: entries)
+    assert check_files.check(Path(PROGRAM).absolute().parents[2], HERE / "0.11.0/files/secret-hashes.tar.xz") == [
+        "0.11.0 secret-hashes: an unchanged password is sent again",
+        "0.11.0 secret-hashes: a changed password is not sent",
+    ]
 
 
 def test_a_job_that_forgets_its_history() -> None:

@@ -254,6 +254,19 @@ def sequences(seeds: t.Iterable[int] = ()) -> list[Part]:
     return [*parts_for(""), *on_both_products("sequences/live", parts_for)]
 
 
+def with_plugins(part: Part) -> Part:
+    """Return the part for OpenBao with its real plugins."""
+    lacks = "" if program_of("openbao") and os.environ.get("BAO_PLUGINS") else NO_PLUGINS
+    return dataclasses.replace(part, against=version_of(program_of("openbao")), lacks=lacks)
+
+
+def released() -> list[Part]:
+    return [
+        Part("released/checks", (*PYTEST, "tests/released/test_checks.py"), concurrent=True),
+        with_plugins(Part("released/plugins", (*PYTEST, "tests/released/test_plugins.py"), concurrent=True)),
+    ]
+
+
 def hosts() -> list[Part]:
     return [part for path in sorted(ROOT.glob("tests/hosts/scenarios/*.yml")) for part in of_scenario(path)]
 
@@ -281,8 +294,7 @@ def of_scenario(path: pathlib.Path) -> list[Part]:
 
     releases = {step.get(action) for step in steps for action in ("release", "mirror")}
     if any("publish_plugins" in step for step in steps):  # Only OpenBao has them.
-        lacks = "" if program_of("openbao") and os.environ.get("BAO_PLUGINS") else NO_PLUGINS
-        return [dataclasses.replace(part, against=version_of(program_of("openbao")), lacks=lacks)]
+        return [with_plugins(part)]
     if "service" in scenario or releases & {"live", "older"}:
         return on_both_products(part.name, parts_for)
     if "layout" in scenario:  # The layout chooses the product.
@@ -372,7 +384,7 @@ GATES: Gates = {
     "ansible-lint": lambda: [Part("ansible-lint", ("make", "--no-print-directory", "check-ansible"), concurrent=True)],
     "ui": single("ui"),
     "terraform": single("terraform"),
-    "released": lambda: [Part("released", (*PYTEST, "tests/released/test_checks.py"), concurrent=True)],
+    "released": released,
     "sanity": lambda: [check("sanity/artefact", "sanity-artefact"), check("sanity/checkout", "sanity-checkout")],
     "core": core,
     "awx": lambda: [check(name, "awx", *cases) for name, _file, cases in divide("awx/", collect("tests/awx"), size=1)],
