@@ -133,6 +133,8 @@ options:
     description:
       - A command that prints the token in a format that O(token_file) accepts. It is called with the extra argument
         C(read).
+      - If it fails or prints no token, only the work that needs a token fails. The error quotes the end of its standard
+        error, and masks what looks like a credential.
       - Takes precedence over O(token_file).
     type: list
     elements: str

@@ -46,4 +46,4 @@ def log_in(directory: pathlib.Path) -> str:
 if __name__ == "__main__":
     token = log_in(pathlib.Path(sys.argv[1]))
     print(token)
-    sys.exit(not token)
+    sys.exit(None if token else "the login as ann has failed")

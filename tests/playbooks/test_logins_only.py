@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the recoveries for a team that has revoked the root token. The host scenario logins_only adds a schedule."""
+"""Tests of a team that has revoked the root token, and logs in. The host scenario logins_only adds a schedule."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ def test_a_command_that_logs_in_finishes_each_recovery_in_one_run(team: Team) ->
     team.log_in().call("auth/people/users/ann/password", password="changed")
     login.command(team.place, team.urls, team.ca, "changed")
     error = cluster.play("restore", "-e", team.snapshot, fails=True).output
-    assert "Its login may be newer than the data" in " ".join(error.split())
+    assert "failed with status 1: the login as ann has failed" in " ".join(error.split())
     login.command(team.place, team.urls, team.ca)
     team.follow(error)
 
@@ -133,3 +133,46 @@ def test_one_command_finishes_each_recovery_after_a_new_login(team: Team) -> Non
     finish("rebuild", "-e", team.snapshot, *CONFIRMED)
     assert team.keys() == ["a", "rebuild"]
     assert not (team.home / "unfinished-rebuild").exists()
+
+
+def test_a_failed_login_stops_only_the_work_that_needs_a_token(team: Team) -> None:
+    cluster = team.cluster
+    client = team.log_in()
+    leader_url = client.request("GET", "sys/leader").json()["leader_address"]
+    number = next(number for number, url in enumerate(team.urls[:2]) if url != leader_url)
+    standby = Api(team.urls[number], ca_cert=team.ca)
+    set_variables(cluster, f"holdfast_token_command: {json.dumps(team.command)}")
+    login.command(team.place, [leader_url], team.ca, "wrong")
+
+    def count_logins(*arguments: str, fails: bool = False) -> int:
+        """Run a playbook. Five failures would lock the user out."""
+        logins_before = team.login_count()
+        cluster.play(*arguments, fails=fails)
+        return team.login_count() - logins_before
+
+    cluster.stop(f"vault{number + 1}")
+    assert count_logins("build", "-e", "holdfast_leave_sealed=true") == 2  # before and after the start
+    report = team.place / "report.json"
+    assert count_logins("status", "-e", f"holdfast_report_file={report}", fails=True) == 1
+    assert {finding["rule"] for finding in json.loads(report.read_text())["findings"]} == {"sealed", "login_failed"}
+    assert count_logins("unseal") <= 1
+    assert not standby.request("GET", "sys/seal-status").json()["sealed"]
+
+    process_ids = [cluster.pid(f"vault{number}") for number in (1, 2, 3)]
+    assert "the login as ann has failed" in " ".join(cluster.play("rolling_restart", fails=True).output.split())
+    assert [cluster.pid(f"vault{number}") for number in (1, 2, 3)] == process_ids
+
+
+def test_a_batch_token_restarts_and_shrinks_the_cluster(team: Team) -> None:
+    cluster = team.cluster
+    team.log_in().call("auth/people/users/ann", token_type="batch")
+    assert team.log_in().read("auth/token/lookup-self")["type"] == "batch"
+    set_variables(cluster, f"holdfast_token_command: {json.dumps(team.command)}")
+    process_ids = {cluster.pid(f"vault{number}") for number in (1, 2, 3)}
+    assert "WARNING" not in cluster.play("rolling_restart").output
+    assert process_ids.isdisjoint(cluster.pid(f"vault{number}") for number in (1, 2, 3))
+
+    cluster.play("shrink", "-e", "holdfast_remove=vault1")
+    servers = team.log_in().read("sys/storage/raft/configuration")["config"]["servers"]
+    assert sorted(server["node_id"] for server in servers) == ["vault2", "vault3"]
+    assert team.keys() == ["a", "b"]

@@ -10,7 +10,7 @@ import pytest
 from framework.products import PRODUCTS
 from framework.single_server import SingleServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import LoginFailed
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster import login
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 
@@ -24,31 +24,50 @@ def test_the_command_runs_again_only_when_its_token_is_of_no_use(
     printed = tmp_path / "printed"
     command = ["sh", "-c", f"echo >> {tmp_path}/calls; cat {printed}"]
 
-    def offer(**options: t.Any) -> bytes:
+    def offer(**options: t.Any) -> str:
         printed.write_text(server.call("auth/token/create", policies=["default"], **options)["auth"]["client_token"])
-        return printed.read_bytes()
+        return printed.read_text()
 
-    def read(needs_token: bool = True) -> bytes | None:
-        return login.output_of(command, Settings(user_urls=(server.url,)), needs_token, timeout=0)
+    def log_in(needs_token: bool) -> Settings:
+        return login.log_in(command, Settings(user_urls=(server.url,)), needs_token, timeout=0)
+
+    def read(needs_token: bool = True) -> str | None:
+        return log_in(needs_token).token
+
+    def count_calls() -> int:
+        return len((tmp_path / "calls").read_text())
 
     with SingleServer(program, tmp_path) as server:
         first = offer()
         assert read() == first
         limited = offer(num_uses=5)
         assert read() == first
-        server.call("auth/token/revoke", token=first.decode())
+        server.call("auth/token/revoke", token=first)
         assert read() == limited
         last = offer()
         assert read() == last
 
-        server.call("auth/token/revoke", token=last.decode())
+        server.call("auth/token/revoke", token=last)
         printed.unlink()
-        with pytest.raises(KeyStoreError):
-            read(needs_token=False)
+        (tmp_path / "calls").unlink()
+        for _task in range(3):  # Each further failure would count towards a lockout.
+            settings = log_in(needs_token=False)
+            assert settings.token is None
+            assert "printed: No such file" in settings.login_error
+        with pytest.raises(LoginFailed, match="printed: No such file"):
+            read()
+        assert count_calls() == 1
+
+        repaired = offer()
+        assert read(needs_token=False) is None
+        login.CALLS.forget_failures()
+        assert read(needs_token=False) == repaired
+        printed.unlink()
 
     login.CALLS.open()
     (tmp_path / "calls").unlink()
     assert [read(needs_token=False), read(needs_token=False)] == [None, None]
-    with pytest.raises(KeyStoreError, match="no leader"):
+    assert not log_in(needs_token=False).login_error  # The missing leader is the cause.
+    with pytest.raises(LoginFailed, match="no leader"):
         read()
-    assert (tmp_path / "calls").read_text() == "\n"
+    assert count_calls() == 1

@@ -4,8 +4,9 @@
 
 """The use of a token command, which may log in to the cluster itself.
 
-Such a command fails while there is no leader, and each call creates a token. So the tasks of a playbook share its
-output for as long as the cluster accepts that, and a task without a leader either waits or goes on without a token.
+Such a command fails while there is no leader, each call creates a token, and each failure may count towards a lockout
+of its user. So the tasks of a playbook share its token for as long as the cluster accepts that, and they share its
+failure until the run has started servers or restored data.
 """
 
 from __future__ import annotations
@@ -14,14 +15,11 @@ import dataclasses
 import time
 import typing as t
 
-from .._base.errors import ApiError, KeyStoreError, Unreachable
+from .._base.errors import ApiError, LoginFailed, Unreachable
 from .._base.memory_file import SharedLog
-from .._base.symptoms import NO_VALID_TOKEN
 from .._base.waiter import Waiter
 from .._http.client import Client, Settings
-from . import token
-from .seal.key_parser import token_in, word
-from .seal.key_sources import from_command
+from . import token, token_command
 from .session import Cluster
 
 STATUS_TIMEOUT_S = 3.0
@@ -30,11 +28,13 @@ PAUSES_AFTER_ELECTION_S = (2.0, 10.0)
 
 
 class Call(t.NamedTuple):
-    """A call of a token command for the cluster at `urls`. `token` is empty if it has failed without a leader."""
+    """A call of a token command for the cluster at `urls`. It has either a `token` or an `error`."""
 
     command: list[str]
     urls: list[str]
-    token: str
+    token: str = ""
+    error: str = ""
+    had_leader: bool = True
 
 
 class Calls(SharedLog):
@@ -42,61 +42,62 @@ class Calls(SharedLog):
 
     def last(self, command: list[str], urls: t.Sequence[str]) -> Call | None:
         """Return the last call of this command for a cluster that has one of these addresses."""
+        forgets_failures = False
         for fields in reversed(self.values()):
+            if fields is None:
+                forgets_failures = True
+                continue
             call = Call(*fields)
             if call.command == command and set(call.urls) & set(urls):
-                return call
+                is_forgotten = forgets_failures and call.error and call.had_leader
+                return None if is_forgotten else call
         return None
+
+    def forget_failures(self) -> None:
+        """Let the next task try a failed login again, because the run may have removed the cause."""
+        self.add(None)
 
 
 CALLS = Calls()
 
 
-def output_of(command: list[str], settings: Settings, needs_token: bool, timeout: float) -> bytes | None:
-    """Return what a token command prints, or has printed earlier in this run. Raise KeyStoreError if it fails.
+def log_in(command: list[str], settings: Settings, needs_token: bool, timeout: float) -> Settings:
+    """Return `settings` with the command's token or, if it fails beside a leader, with `login_error`.
 
-    If it fails without a leader, return None, or with `needs_token` wait up to `timeout` seconds for a leader.
+    With `needs_token`, wait up to `timeout` seconds for a leader, and raise LoginFailed if there is no token then.
     """
-    last = CALLS.last(command, settings.user_urls)
-    if last and last.token:
-        leader = _find_leader(settings)
-        if leader is None or _is_reusable(leader, last.token):
-            return last.token.encode()
-    if last is None or last.token:
-        try:
-            return _call(command, settings)
-        except KeyStoreError:
-            if _find_leader(settings):
-                raise
-        CALLS.add(Call(command, list(settings.user_urls), ""))
-    if Waiter(timeout if needs_token else 0).poll(lambda: _find_leader(settings), bool):
-        return _call_after_election(command, settings) if needs_token else _call(command, settings)
-    if needs_token:
-        raise KeyStoreError(
-            f"{command[0]} read has failed, and there is no leader at which it could log in. The playbook status names "
-            "the cause"
-        )
-    return None
+    call = _current_call(command, settings, needs_token, timeout)
+    if needs_token and not call.had_leader:
+        advice = "There is no leader at which it could log in. The playbook status names the cause"
+        raise LoginFailed(call.error, advice)
+    if needs_token and call.error:
+        raise LoginFailed(call.error)
+    return dataclasses.replace(settings, token=call.token or None, login_error=call.error if call.had_leader else "")
 
 
-def _call(command: list[str], settings: Settings) -> bytes | None:
-    try:
-        output = from_command(command)
-    except KeyStoreError as exc:
-        exc.own_symptoms.append(NO_VALID_TOKEN)
-        raise
-    if new_token := token_in(output):
-        CALLS.add(Call(command, list(settings.user_urls), word(new_token, "token") or ""))
-    return output
-
-
-def _call_after_election(command: list[str], settings: Settings) -> bytes | None:
+def _current_call(command: list[str], settings: Settings, needs_token: bool, timeout: float) -> Call:
+    """Return an earlier call of this run if its outcome still holds, or else a new one."""
+    call = CALLS.last(command, settings.user_urls)
+    if call is None or (call.token and _is_outdated(call.token, settings)):
+        call = _call(command, settings)
+    if call.had_leader or not Waiter(timeout if needs_token else 0).poll(lambda: _find_leader(settings), bool):
+        return call
     for pause in PAUSES_AFTER_ELECTION_S:
-        try:
-            return _call(command, settings)
-        except KeyStoreError:
-            time.sleep(pause)
+        call = _call(command, settings)
+        if call.token:
+            return call
+        time.sleep(pause)
     return _call(command, settings)
+
+
+def _call(command: list[str], settings: Settings) -> Call:
+    urls = list(settings.user_urls)
+    try:
+        call = Call(command, urls, token=token_command.read(command))
+    except LoginFailed as exc:
+        call = Call(command, urls, error=exc.reason, had_leader=_find_leader(settings) is not None)
+    CALLS.add(call)
+    return call
 
 
 def _find_leader(settings: Settings) -> Client | None:
@@ -107,8 +108,11 @@ def _find_leader(settings: Settings) -> Client | None:
         return None
 
 
-def _is_reusable(leader: Client, earlier_token: str) -> bool:
-    try:
-        return token.is_fresh(Client(leader.url, dataclasses.replace(leader.settings, token=earlier_token)))
-    except (ApiError, Unreachable):
+def _is_outdated(earlier_token: str, settings: Settings) -> bool:
+    leader = _find_leader(settings)
+    if leader is None:  # No login could replace it.
         return False
+    try:
+        return not token.is_fresh(Client(leader.url, dataclasses.replace(leader.settings, token=earlier_token)))
+    except (ApiError, Unreachable):
+        return True

@@ -22,6 +22,7 @@ from .._base import progress
 from .._base.errors import (
     Forbidden,
     KeyStoreError,
+    LoginFailed,
     MissingLibrary,
     RaftError,
     Sealed,
@@ -210,7 +211,11 @@ def read_settings(
         origins=origins,
         check_mode=check_mode,
     )
-    token = _read_token(params, settings, needs_token)
+    if params.get("token_command"):  # The command and the file override the token, which may be from the environment.
+        settings = login.log_in(params["token_command"], settings, needs_token, params.get("wait_timeout", 0))
+        token = settings.token
+    else:
+        token = _read_token(params, needs_token)
     if token:
         token = word(token, "token")
         hide([token])
@@ -218,32 +223,26 @@ def read_settings(
     return dataclasses.replace(settings, token=token, deadline=deadline)
 
 
-def _read_token(params: t.Mapping[str, t.Any], settings: Settings, needs_token: bool) -> str | None:
-    """Return the token from the option that supplies it. Raise KeyStoreError if its file or command has none."""
-    token: str | None = params.get("token")
-    source = ""
-    content = None
-    if params.get("token_command"):  # command and file override the token, which may be from the environment
-        source = params["token_command"][0]
-        content = login.output_of(params["token_command"], settings, needs_token, params.get("wait_timeout", 0))
-    elif params.get("token_file") and (needs_token or os.path.exists(params["token_file"])):
-        source = params["token_file"]
-        try:
-            content = from_file(source)
-        except KeyStoreError as exc:
-            raise KeyStoreError(
-                f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
-                NO_VALID_TOKEN,
-                missing="token",
-            ) from exc
-    if source:
-        token = token_in(content)
-        if not token and needs_token:
-            raise KeyStoreError(
-                f"{source} {describe_missing(content, 'token')}: expected a single word, or JSON with root_token",
-                NO_VALID_TOKEN,
-                missing="token",
-            )
+def _read_token(params: t.Mapping[str, t.Any], needs_token: bool) -> str | None:
+    """Return the token from `token_file`, or else from `token`. Raise KeyStoreError if that file has none."""
+    path = params.get("token_file")
+    if not path or not (needs_token or os.path.exists(path)):
+        return params.get("token")
+    try:
+        content = from_file(path)
+    except KeyStoreError as exc:
+        raise KeyStoreError(
+            f"there is no token: {exc}. Name another file with token_file (in the playbooks: holdfast_token_file)",
+            NO_VALID_TOKEN,
+            missing="token",
+        ) from exc
+    token = token_in(content)
+    if not token and needs_token:
+        raise KeyStoreError(
+            f"{path} {describe_missing(content, 'token')}: expected a single word, or JSON with root_token",
+            NO_VALID_TOKEN,
+            missing="token",
+        )
     return token
 
 
@@ -423,6 +422,8 @@ def failure_of(module: Caller, error: Exception) -> dict[str, t.Any]:
     if isinstance(error, MissingLibrary):
         return progress.failure(missing_required_lib(error.library), exception=error.trace)
     if isinstance(error, Forbidden):
+        if error.sender and error.sender.settings.login_error:
+            return progress.failure_of(LoginFailed(error.sender.settings.login_error))
         if has_ended(error):
             error.own_symptoms.append(NO_VALID_TOKEN)
             return progress.failure_of(error, f"{token_source(module)}; {ENDED}")

@@ -26,13 +26,13 @@ def notes(inputs: RunInputs) -> list[str]:
     ]
 
 
-def error(inputs: RunInputs, state: str, command: str) -> str:
+def error(inputs: RunInputs, state: str, command: str, login_error: str) -> str:
     """Return the error of a run that has no token for the recovered cluster, which serves in this `state`."""
     if has_command(inputs):
+        cause = login_error or "holdfast_token_command gives a token that this data does not know"
         remedy = (
-            "holdfast_token_command gives no token that this data knows. Its login may be newer than the data, or have "
-            "another password there. Let it use a login of that time, and finish with the command below. Only if no "
-            f"login or token of that time works, {NEW_ROOT_TOKEN}"
+            f"{cause}. Once it has a login that works with this data, finish with the command below. Only if no login "
+            f"or token works, {NEW_ROOT_TOKEN}"
         )
     else:
         remedy = (

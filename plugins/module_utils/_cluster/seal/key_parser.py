@@ -136,13 +136,13 @@ def has_recovery_keys(content: bytes | None) -> bool:
 def token_in(content: bytes | None) -> str | None:
     """Return the token from a `sys/init` or login response, from shell variables, or the only word of a plain file.
 
-    Comments are skipped. Return None if there is no token, or more than one.
+    Comments are skipped. Return None if there is no token, or more than one. jq prints `null` for a missing one.
     """
     values = parsed(content)
     if values is None:
         text = COMMENT.sub("", _text_of(content))
         assignments = "\n".join(TOKEN_VARIABLE.findall(text))
-        words = set(_words(assignments or text)) - {"export"}
+        words = set(_words(assignments or text)) - {"export", "null"}
         return words.pop() if len(words) == 1 else None
     token = values.get("root_token") or (values.get("auth") or {}).get("client_token")
     return token if isinstance(token, str) else None

@@ -42,20 +42,25 @@ def from_command(argv: t.Sequence[str]) -> bytes | None:
     return output.strip() or None
 
 
+def run(argv: t.Sequence[str], verb: str, data: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+    """Run `ARGV VERB` with `data` on standard input. Raises OSError or subprocess.TimeoutExpired."""
+    return subprocess.run(
+        [*argv, verb],
+        input=data,
+        cwd=os.environ.get(COMMAND_DIRECTORY),
+        capture_output=True,
+        timeout=COMMAND_TIMEOUT,
+        check=False,
+    )
+
+
 def call(argv: t.Sequence[str], verb: str, data: bytes = b"") -> bytes:
     """Run `ARGV VERB` with `data` on standard input, and return its output.
 
     Raises KeyStoreError if the command fails.
     """
     try:
-        process = subprocess.run(
-            [*argv, verb],
-            input=data,
-            cwd=os.environ.get(COMMAND_DIRECTORY),
-            capture_output=True,
-            timeout=COMMAND_TIMEOUT,
-            check=False,
-        )
+        process = run(argv, verb, data)
     except OSError as exc:
         raise KeyStoreError(f"{argv[0]} {verb} failed: {exc.strerror}") from exc
     except subprocess.TimeoutExpired:

@@ -117,11 +117,11 @@ def read_settings(module: Caller, urls: t.Sequence[str]) -> tuple[Settings, str]
     Unauthenticated requests work either way.
     """
     try:
-        return module_base.settings_of(module, needs_token=False, extra_urls=urls), ""
+        settings = module_base.settings_of(module, needs_token=False, extra_urls=urls)
     except KeyStoreError as exc:
-        problem = str(exc)
-    module.params.update(token=None, token_file=None, token_command=None)
-    return module_base.settings_of(module, needs_token=False, extra_urls=urls), problem
+        module.params.update(token=None, token_file=None)
+        return module_base.settings_of(module, needs_token=False, extra_urls=urls), str(exc)
+    return settings, settings.login_error
 
 
 def read_keys(module: Caller) -> Keys:

@@ -111,6 +111,7 @@ class Observation:
     - `leader`: the API address of a leader that was confirmed, or "".
     - `may_have_leader`: a standby names a leader that cannot be reached, and the token may not ask it for proof.
     - `view`: the membership, or None with the reason in `membership_error` and the HTTP status in `membership_status`.
+    - `login_error`: why the token command has given no token, although the cluster has a leader.
     - `probes`: by API address, including advertised addresses that differ from the given ones.
     - `leader_age`: seconds since the leader was elected. `lost_elections`: how often it has lost leadership since it
       started, or None if its metrics do not say.
@@ -134,6 +135,7 @@ class Observation:
     view: ClusterView | None = None
     membership_error: str = ""
     membership_status: int = 0
+    login_error: str = ""
     probes: t.Mapping[str, Probe] = dataclasses.field(default_factory=dict)
     leader_age: float | None = None
     lost_elections: int | None = 0

@@ -82,7 +82,7 @@ def read(
         return read(urls, settings, hint, probe, read_metrics, verify_keys=verify_keys, mount_scope=mount_scope)
     cluster_id = examined_cluster(nodes, settings)
     cluster = _cluster(nodes, cluster_id, settings)
-    observed = Observation(time.time(), cluster_id, probes=ports)
+    observed = Observation(time.time(), cluster_id, probes=ports, login_error=settings.login_error)
     outcomes = Probes()
     observed, leader = _read_membership(observed, cluster, nodes, short, hint, outcomes)
     if probe:

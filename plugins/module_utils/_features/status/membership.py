@@ -10,6 +10,7 @@ import typing as t
 
 from ..._base import server_texts
 from ..._base.address import endpoint
+from ..._base.errors import LoginFailed
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._cluster import admission
 from ..._cluster.models import ClusterView, Server
@@ -134,6 +135,12 @@ def not_joined(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         "If it has left the cluster, take it out of the inventory. Otherwise start its host, and let it join",
         commands,
     )
+
+
+def login_failed(evidence: Evidence) -> t.Iterator[Diagnosis]:
+    """Find a token command that fails. That leaves only the checks which need no token."""
+    if evidence.observed.login_error:
+        yield Diagnosis("", evidence.observed.login_error, LoginFailed.ADVICE)
 
 
 def membership_unreadable(evidence: Evidence) -> t.Iterator[Diagnosis]:

@@ -11,7 +11,7 @@ from ..._cluster.key_checks import stored_keys
 from ..._cluster.models import Node
 from ..._cluster.module_base import Caller
 from ..._cluster.session import RAFT
-from ..._http.client import Client
+from ..._http.client import Client, Settings
 from . import info, mounts
 from .state import ClusterState
 
@@ -34,7 +34,7 @@ def read_cluster(
     return info.read(
         caller.params["url"],
         settings,
-        _token_hint(caller, settings.token),
+        _token_hint(caller, settings),
         probe=probe,
         read_metrics=read_metrics,
         timeout=status_timeout or 0,
@@ -54,11 +54,13 @@ def has_newer_format(caller: Caller) -> bool:
     return any(highest > status["format"] for highest in status["servers"].values())
 
 
-def _token_hint(caller: Caller, token: str | None) -> str:
+def _token_hint(caller: Caller, settings: Settings) -> str:
     """Return a note for an error message that says where the token came from, or where it is missing."""
+    if settings.login_error:
+        return f"; {settings.login_error}"
     source = caller.params["token_file"]
     if not source and caller.params["token_command"]:
         source = caller.params["token_command"][0]
-    if source and not token:
+    if source and not settings.token:
         return f"; there is no token in {source}"
     return module_base.token_source(caller)

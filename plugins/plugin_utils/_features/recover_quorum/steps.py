@@ -132,7 +132,9 @@ def _wait_for_leader(inputs: RunInputs, run_module: RunModule, urls: list[str]) 
         if symptoms.NO_VALID_TOKEN not in exc.symptoms:
             raise
         state = "again, but the recovery is not finished"
-        raise RaftError(logins.error(inputs, state, fence.real_run(inputs).command), symptoms.EXPLAINED) from None
+        info = raft_info(run_module, url=urls, probe=False, tolerate=True)
+        error = logins.error(inputs, state, fence.real_run(inputs).command, info.observed.login_error)
+        raise RaftError(error, symptoms.EXPLAINED) from None
 
 
 def check_result(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> ModuleResult:

@@ -58,7 +58,7 @@ def login_error(inputs: RunInputs, plan: RestorePlan) -> RaftError:
         restore_record.await_login(inputs, needs_warning=bool(standby_error))
     if standby_error:
         state += ". Its standbys still have the old data, so keep clients away from them"
-    return RaftError(logins.error(inputs, state, command), symptoms.EXPLAINED)
+    return RaftError(logins.error(inputs, state, command, plan["login_error"]), symptoms.EXPLAINED)
 
 
 def of_outcome(inputs: RunInputs) -> t.Iterator[Change]:

@@ -47,6 +47,7 @@ class RestorePlan(JoinPlan, total=False):
     has_token: bool  # A token on this controller can read the membership.
     uses_given_token: bool  # The cluster accepts the token that the operator gave.
     uses_root_token: bool  # The stored root token is used instead.
+    login_error: str  # why holdfast_token_command has failed
     lost_token: bool  # A token worked before the restore, and the leader accepts none of this controller's now.
     replaced_token: bool  # The operator's token worked before the restore, and only the root token does now.
     # steps/rejoin.yml

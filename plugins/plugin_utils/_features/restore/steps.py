@@ -16,18 +16,16 @@ from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import OPENBAO
 from ....module_utils._base.secret_files import same_content
-from ....module_utils._cluster import module_base
+from ....module_utils._cluster import login, module_base, token_command
 from ....module_utils._cluster import token as api_token
 from ....module_utils._cluster.backup import choice, history
 from ....module_utils._cluster.backup.names import BEFORE_RESTORE, TIME_FORMAT
-from ....module_utils._cluster.seal.key_parser import token_in
-from ....module_utils._cluster.seal.key_sources import from_command
 from ....module_utils._cluster.snapshot.saving import describe_backups
 from ....module_utils._cluster.snapshot.stalls import OUTAGE_S
 from ....module_utils._features.status.state import ClusterState
 from ..._plan import command_line, logins
 from ..._plan.inventory.registered import Registered
-from ..._plan.modules import NO_TOKEN, RunModule, cluster_id_of, raft_info
+from ..._plan.modules import RunModule, cluster_id_of, raft_info
 from ..._plan.plan import ModuleResult, Options, kept
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given
@@ -74,7 +72,7 @@ def _can_be_replaced(caller: module_base.Caller) -> bool:
     if api_token.is_from_login(leader):
         return True
     command = caller.params["token_command"]
-    return bool(command) and token_in(from_command(command)) != leader.settings.token
+    return bool(command) and token_command.read(command) != leader.settings.token
 
 
 def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> RestorePlan:
@@ -87,12 +85,11 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
     """
     variables = inputs.variables
     keys = inputs.paths.keys
+    login.CALLS.forget_failures()  # The restored data may have the login that the replaced data lacked.
     # The CA or the token may be missing. The tasks that need them report that.
     info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True)
-    is_unknown = not info.token_known
-    if info.error and logins.has_command(inputs):  # The cluster's data may lack that command's login.
-        info = raft_info(run_module, probe=False, status_timeout=OUTAGE_S, tolerate=True, **NO_TOKEN)
-        is_unknown = True
+    login_error = info.observed.login_error
+    is_unknown = bool(login_error) or not info.token_known
     uses_root_token = False
     # Never bypass a policy that denies access.
     if keys.has_separate_token and info.leader and is_unknown:
@@ -129,6 +126,7 @@ def restore(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Rest
         "uses_given_token": has_token and keys.has_separate_token and not uses_root_token,
         "replaced_token": uses_root_token and bool(plan.get("uses_given_token")),
         "lost_token": bool(plan.get("has_token")) and bool(leader) and not has_token,
+        "login_error": login_error,
         "restored_file": snapshot_given(inputs) or variables.path("holdfast_result_snapshot"),
         "snapshots": inputs.paths.snapshots,
         "other_shares": snapshot_keys,

@@ -235,6 +235,19 @@ def test_the_token_is_read_from_a_file_or_command(lab: Lab, tmp_path: pathlib.Pa
         assert f"there is no token in {place}" in result["membership_error"]
 
 
+@pytest.mark.parametrize("script", ["echo 'directory is down' >&2; exit 2", "echo 'directory is down' >&2; echo null"])
+def test_a_failed_login_is_one_finding_beside_the_others(lab: Lab, script: str) -> None:
+    cluster = lab.cluster("n1", "n2", "n3")
+    lab.nodes["n3"].sealed = True
+    urls = [node.url for node in lab.nodes.values()]
+    result = run(lab.params(cluster, url=urls, token_command=["sh", "-c", script]))
+    causes = {finding["rule"]: finding["cause"] for finding in result["findings"]}
+    assert sorted(causes) == ["login_failed", "sealed"]
+    assert "holdfast_token_command" in causes["login_failed"]
+    assert "directory is down" in causes["login_failed"]
+    assert result["members"] == []  # The option token is no substitute.
+
+
 def test_a_client_key_without_its_certificate_is_refused(lab: Lab) -> None:
     with pytest.raises(ModuleFailed, match="client_key was given without client_cert"):
         run(lab.params(lab.cluster("n1"), client_key=str(lab.tls / "server.key")))

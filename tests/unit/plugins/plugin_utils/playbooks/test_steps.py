@@ -744,3 +744,9 @@ def test_the_play_that_configures_has_hosts_only_if_it_has_work(variables, has_w
     hosts = {host: {"_holdfast_node_seen": {"server": "Vault 2.0.1"}} for host in ("n1", "n2", "n3")}
     plan = step("build", "plan")(run_inputs("build", hosts=hosts, **variables), Servers(preflight=JUDGED), {})
     assert plan.get("configuring", []) == (["n1", "n2", "n3"] if has_work else [])
+
+
+def test_a_build_without_a_token_is_not_refused_for_its_configuration():
+    inputs = run_inputs("build", holdfast_config=[{"path": "sys/mounts/secret", "data": {"type": "kv"}}])
+    plan = step("build", "plan")(inputs, Servers(preflight={**JUDGED, "token": False}), {})
+    assert plan["configures"]  # That task fails, once the servers run.

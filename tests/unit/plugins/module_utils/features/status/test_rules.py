@@ -279,6 +279,11 @@ CASES = {
         ["membership_unreadable "],
         [],
     ),
+    "a login that fails, and a sealed server": (
+        {"n3": SEALED, "observed": {"view": None, "membership_status": 403, "login_error": "it failed"}},
+        ["sealed n3", "login_failed "],
+        ["unseal"],
+    ),
     "foreign keys": ({"controller": {"wrong_keys": ["the unseal keys in /k"]}}, ["wrong_keys "], []),
     "sealed": ({"n3": SEALED}, ["sealed n3"], ["unseal"]),
     "all sealed": (

@@ -196,7 +196,7 @@ def test_snapshot_schedule_finishes_a_restore_that_has_stopped_for_a_login(resto
 
     restore()
     assert not awaits_snapshot()
-    plan = {"schedule": "present", "standby_error": standby_error}
+    plan = {"schedule": "present", "standby_error": standby_error, "login_error": ""}
     command = str(aftermath.login_error(run_inputs("restore", **variables), plan)).splitlines()[-1]
     assert ("snapshot_schedule" in command, "rolling_restart" in command) == (True, bool(standby_error))
     assert awaits_snapshot()
