@@ -17,6 +17,11 @@
       register: holdfast_plan
       run_once: true
 
+    - name: Check that the token can create those of the jobs
+      holdfast.raft.cluster_plan:
+        step: check_token
+      run_once: true
+
     - name: Look for a restore that has stopped for a new login
       holdfast.raft.cluster_plan:
         step: find_restore

@@ -126,6 +126,8 @@ def provide_role(module: AnsibleModule, leader: Client) -> dict[str, t.Any]:
 
 def find_obstacle(module: AnsibleModule, leader: Client) -> str:
     """Return why the run's token could not create a job's token, or "" if no reason is known."""
+    if obstacle := token_role.kind_obstacle(leader):
+        return obstacle
     with contextlib.suppress(Forbidden):
         capabilities.check(leader, ADMINISTRATOR_NEEDS)
         return ""
@@ -176,6 +178,8 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
         return provide_role(module, leader)
     if params["state"] == "permitted":
         return {"changed": False, "client_token": "", "obstacle": find_obstacle(module, leader)}
+    if obstacle := token_role.kind_obstacle(leader):
+        raise Refused(f"the snapshot job of {params['host']} needs a new token, and {obstacle}")
     display_name = f"snapshot-{params['host']}"
     with contextlib.suppress(Forbidden):
         return create_as_administrator(module, leader, display_name)

@@ -460,6 +460,10 @@ class Actions:
         for path, body in login.REQUESTS.items():
             self._write(self._lab.members[0], path, **body)
 
+    def login_type(self, token_type: str, host: str = "vault2") -> None:
+        """Let the administrator's login give tokens of this type, batch or service. `host` gets the request."""
+        self._write(host, "auth/people/users/ann", token_type=token_type)
+
     def use_login(self, _value: bool) -> None:
         """Give later plays no token, but a command that logs in at the present members."""
         lab = self._lab

@@ -8,6 +8,7 @@ import typing as t
 
 import pytest
 from framework import ROOT
+from framework.login import ADMINISTRATOR
 from framework.products import PRODUCTS
 from framework.single_server import Api, SingleServer
 
@@ -136,7 +137,18 @@ def test_the_first_schedule_needs_an_administrator(server: SingleServer) -> None
         run(server, server, host="n1", policy=JOB_POLICY)
 
 
+@pytest.mark.parametrize("policy", ["holdfast-members", "admin"])
 @pytest.mark.parametrize("limit", [{"type": "batch"}, {"num_uses": 100}])
-def test_a_token_that_cannot_create_tokens_is_found_beforehand(server: SingleServer, limit: dict[str, t.Any]) -> None:
-    token = server.call("auth/token/create-orphan", policies=["holdfast-members"], **limit)["auth"]["client_token"]
-    assert "cannot create tokens" in run(server, Api(server.url, token), state="permitted")["obstacle"]
+def test_a_token_that_cannot_create_tokens_is_found_beforehand(
+    server: SingleServer, limit: dict[str, t.Any], policy: str
+) -> None:
+    server.call("sys/policies/acl/admin", policy=ADMINISTRATOR)
+    client = Api(
+        server.url, server.call("auth/token/create-orphan", policies=[policy], **limit)["auth"]["client_token"]
+    )
+    assert "cannot create tokens" in run(server, client, state="permitted")["obstacle"]
+
+    stored = server.read("sys/policies/acl/holdfast-snapshot")
+    with pytest.raises(ModuleFailed, match="service token"):
+        run(server, client, host="n2", policy=f'{JOB_POLICY}\npath "new" {{ capabilities = ["read"] }}')
+    assert server.read("sys/policies/acl/holdfast-snapshot") == stored

@@ -93,6 +93,14 @@ def _is_from_login(token_info: t.Mapping[str, t.Any]) -> bool:
     return path.startswith("auth/") and not path.startswith("auth/token/")
 
 
+def restricted_kind(client: Client) -> str:
+    """Return the kind of the client's token if that creates no tokens, whatever its policies allow, or else ""."""
+    token_info = _lookup_self(client)
+    if token_info.get("type") == "batch":
+        return "a batch token"
+    return "a token with a limited number of uses" if _number(token_info, "num_uses") else ""
+
+
 def check_survives_restore(client: Client, path: str, made: int) -> None:
     """Raise Refused if the client's token would be invalid after restoring the snapshot `path`.
 

@@ -1,16 +1,29 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
 about: a team without a root token restores by time, recovers the quorum and rebuilds on empty hosts, each with a dry
-  run and the command that it prints
+  run and the command that it prints; its batch tokens suffice, unless the snapshot jobs need new tokens
 outage: .inf
 steps:
   - hosts: {vault1: bookworm, vault2: bookworm, vault3: bookworm}
-  - schedule: 15
-    keep: 0
   - play: build
   - create_login: true
   - revoke_root_token: [default]
   - use_login: true
+
+  - login_type: batch
+  - schedule: 15
+    keep: 0
+  - play: build
+    fails: has a batch token.*Nothing was changed
+    changed: 0
+  - play: snapshot_schedule
+    fails: has a batch token.*Nothing was changed
+    changed: 0
+  - login_type: service
+  - play: build
+  - login_type: batch
+  - play: build
+    changed: 0
   - snapshots: 1
     kept: 1000
   - recover: restore
@@ -24,6 +37,7 @@ steps:
     variables: {holdfast_remove: "vault1,vault3"}
     without: [vault1, vault3]
 
+  - login_type: service
   - snapshots: 1
     kept: 1000
   - lose: vault2

@@ -22,10 +22,11 @@ from ..._base.errors import ApiError, Forbidden, Unreachable
 from ..._base.waiter import Waiter
 from ..._http.client import Client
 from ..models import ClusterView
-from ..session import Cluster
+from ..session import RAFT, Cluster
 from ..workers import for_each
 
 ENTRY = "cubbyhole/holdfast-check"  # private to the token, and allowed by the default policy
+WRAPPING_TTL = "1s"
 NOTHING_APPLIED = -1  # the index of a server that fails to report one
 REPLICATION_TIMEOUT_S = 5.0  # seconds for the entry to reach every voter
 
@@ -77,7 +78,8 @@ def proven(
 def _write(leader: Client) -> None:
     """Write a log entry that changes nothing, by deleting a key that does not exist.
 
-    This works even if the storage is full.
+    This works even if the storage is full. A batch token has no cubbyhole, so it has a response wrapped instead. The
+    leader stores that until it expires.
     """
     try:
         leader.delete(ENTRY)
@@ -86,6 +88,10 @@ def _write(leader: Client) -> None:
             f"the token may not write to {ENTRY}, so the check that every server receives the log uses the last "
             "existing entry. Run the playbook policies to update holdfast-members, or give the token the policy default"
         )
+    except ApiError as exc:
+        if exc.status != http.HTTPStatus.BAD_REQUEST:
+            raise
+        leader.wrap(f"{RAFT}/configuration", WRAPPING_TTL)
 
 
 def _applied(client: Client) -> int | None:

@@ -13,6 +13,7 @@ from ..._base import hcl, kv
 from ..._base.errors import Forbidden
 from ..._base.products import version_numbers
 from ..._cluster import capabilities, lists, plugin_catalog
+from ..._cluster import token as api_token
 from ..._cluster.audit import masked
 from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Server
@@ -165,6 +166,8 @@ class Check:
             capabilities.check(self._reader.leader, NEEDS)
         except Forbidden as exc:
             self._refusals.append(f"The token of this run cannot make the move ({exc}). Use a root token.")
+        if kind := api_token.restricted_kind(self._reader.leader):
+            self._refusals.append(f"This run has {kind}, which cannot create the canary token. Use a root token.")
         if ttl := self._reader.get("auth/token/lookup-self").get("ttl"):
             self._notes.append(
                 f"The token of this run expires in {ttl // 60} minutes. It must last until the move has ended."

@@ -6,12 +6,12 @@
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import typing as t
 
 from ..._base.errors import Forbidden, NotFound, Refused
 from ..._cluster import capabilities
+from ..._cluster import token as api_token
 from ..._cluster.backup import record
 from ..._http.client import Client
 
@@ -68,20 +68,26 @@ def is_granted(leader: Client) -> bool:
         return False
 
 
+def kind_obstacle(leader: Client) -> str:
+    """Return why no policy would let the run's token create a job's token, with the remedy, or else ""."""
+    if kind := api_token.restricted_kind(leader):
+        return (
+            f"this run has {kind}, which cannot create tokens. Run the playbook holdfast.raft.snapshot_schedule with "
+            "an ordinary service token, such as that of a login with token_type=service"
+        )
+    return ""
+
+
 def check_usable(leader: Client) -> None:
-    """Raise Forbidden or Refused if `create_token` is known to fail. This creates nothing."""
+    """Raise Forbidden or Refused if the role is known to be of no use to this token. This creates nothing."""
     capabilities.check(leader, {CREATE_PATH: ("update",)})
-    with contextlib.suppress(Forbidden):
-        own_token = leader.get("auth/token/lookup-self").data
-        if own_token.get("type") == "batch" or own_token.get("num_uses"):
-            raise Refused("a batch token, or one with a limited number of uses, cannot create tokens")
     try:
         leader.get(PATH)
     except Forbidden:
         pass  # holdfast-members may use the role only once it exists.
     except NotFound as exc:
         raise Refused(f"the cluster has no token role {POLICY}") from exc
-    if _lacks_mount(leader):
+    if lacks_mount(leader):
         raise Refused(NO_MOUNT)
 
 
@@ -89,13 +95,13 @@ def create_token(leader: Client, display_name: str) -> str:
     """Return a new token of the role. Raise ApiError or Refused if there is none with which a job would work."""
     token: str = leader.put(CREATE_PATH, {"display_name": display_name}).body["auth"]["client_token"]
     job = Client(leader.url, dataclasses.replace(leader.settings, token=token))
-    if _lacks_mount(job):
+    if lacks_mount(job):
         job.put("auth/token/revoke-self", {})
         raise Refused(NO_MOUNT)
     return token
 
 
-def _lacks_mount(client: Client) -> bool:
+def lacks_mount(client: Client) -> bool:
     """Return whether the mount for the job's record is known to be missing."""
     try:
         client.get(record.PATH)

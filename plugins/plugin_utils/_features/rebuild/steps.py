@@ -25,7 +25,7 @@ from ..._plan.run_inputs import RunInputs
 from ..restore import alternatives
 from ..restore.rules import check_snapshot_file
 from ..restore.standbys import keeps_cluster_keys
-from ..snapshot import histories, holders
+from ..snapshot import histories, holders, job_tokens
 from ..status import leaders
 from ..status.show import as_message
 from . import old_servers, saved_snapshots
@@ -160,6 +160,8 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
     reloads = phases == ["finish"] and keeps_cluster_keys(leaders.statuses(run_module, inputs.api()["url"]))
     ca_notes = _ca_notes(inputs)
     token_notes = logins.notes(inputs) if "restore" in phases else []
+    if inputs.schedule_state == "present" and inputs.paths.keys.has_separate_token:
+        token_notes.append(job_tokens.REBUILD_NOTE)
     lines = [summary, *(f"note: {note}" for note in ca_notes), *token_notes, *notes]
     real_run = alternatives.real_run(inputs, inputs.result.get("file") or path, confirm=inputs.name)
     if inputs.check_mode:

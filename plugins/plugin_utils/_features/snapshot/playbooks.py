@@ -11,7 +11,7 @@ from ..._plan import written_paths
 from ..._plan.playbook import Lock, Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
-from . import after_restore, changes, rules, steps
+from . import after_restore, changes, job_tokens, rules, steps
 
 SNAPSHOT = Playbook[RunInputs](
     "snapshot",
@@ -33,7 +33,11 @@ SNAPSHOT_SCHEDULE = Playbook[RunInputs](
     "snapshot_schedule",
     variables=("holdfast_snapshot_schedule",),
     rules=(rules.check_schedule_is_set, *SCHEDULE_RULES),
-    steps={"find_restore": Step(after_restore.find_restore), "finish_restore": Step(after_restore.finish_restore)},
+    steps={
+        "check_token": Step(job_tokens.check_schedule),
+        "find_restore": Step(after_restore.find_restore),
+        "finish_restore": Step(after_restore.finish_restore),
+    },
     changes=changes.of_schedule,
     repairs=Repair.FILES,
     closes_with_token=False,

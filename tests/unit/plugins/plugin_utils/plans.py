@@ -106,14 +106,14 @@ def members(*names: str) -> ModuleResult:
     }
 
 
-UNRECORDED = {"statuses": [], "update_record": None}
+UNRECORDED = {"statuses": [], "update_record": None, "read_kind_obstacle": ""}
 
 
 class Servers:
     """A fake module runner that returns preset results and records its calls.
 
     `statuses` has the `nodes` for read_statuses. By default no server leads, and the call is not recorded.
-    Likewise, the cluster has no record of its history by default.
+    Likewise, the cluster has no record of its history by default, and the run has a service token.
     """
 
     def __init__(self, **answers: t.Any) -> None:
