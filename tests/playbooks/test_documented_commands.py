@@ -12,7 +12,6 @@ import pathlib
 import re
 import shutil
 import subprocess
-import sys
 import textwrap
 import typing as t
 
@@ -20,6 +19,7 @@ import pytest
 import yaml
 from framework import ROOT
 from framework.drills import needs_bwrap
+from framework.manual import blocks
 from framework.processes import FAST
 from framework.products import HOLDFAST, PRODUCTS
 
@@ -53,7 +53,7 @@ LATER = {
     ),
     "bao operator generate-root": "what is typed depends on what was printed; a test below does it",
 }
-PROGRAMS = ("ansible-playbook ", "ansible-doc ", "curl ", "bao ", ".venv/bin/holdfast ")
+PROGRAMS = ("ansible-playbook ", "ansible-doc ", "curl ", "bao ", ".venv/bin/holdfast ", "(umask ")
 
 
 def commands(page: str) -> list[str]:
@@ -101,6 +101,7 @@ class Reader:
         programs.mkdir(parents=True)
         (programs / "holdfast").symlink_to(cluster.programs / "holdfast")
         (programs / "bao").symlink_to(program)  # All products accept the same commands.
+        (place / "admin.hcl").write_text(blocks("tokens-and-policies", "hcl", "Two logins")[0])
         (place / "update.yml").write_text(
             "- name: Update the host\n  ansible.builtin.command: 'true'\n  changed_when: true\n"
         )
@@ -123,7 +124,10 @@ class Reader:
         parsed = yaml.safe_load(inventory)
         parsed["all"]["vars"].update(self.variables)
         for name, settings in variables.items():
-            parsed["all"]["vars"].setdefault(name, {}).update(settings)
+            if isinstance(settings, dict):
+                parsed["all"]["vars"].setdefault(name, {}).update(settings)
+            else:
+                parsed["all"]["vars"][name] = settings
         (self.place / "production.yml").write_text(yaml.safe_dump(parsed))
 
     def token_with(self, policies: list[str]) -> str:
@@ -225,16 +229,29 @@ def test_the_shipped_policy_and_the_keys_generate_a_root_token(operator: Reader)
 
 
 def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
+    """The team has holdfast_config, and a token command that fails."""
     section = TOKENS_PAGE.partition("### If you have no token left")[2]
-    blocks = dict(re.findall(r"(?s)```(\w+)\n(.*?)```", section))
+    (script,) = re.findall(r"(?s)```python\n(.*?)```", section)
+    open_endpoint, export, close_endpoint = map(str.strip, re.findall(r"(?s)```console\n(.*?)```", section))
+    (operator.place / "root_token.py").write_text(textwrap.dedent(script))
     product = re.match(r"holdfast|OpenBao|Vault v\d", operator.run("bao version"))[0].replace(" v", " ")
     urls = {f"vault{number}": operator.cluster.url(f"n{number}") for number in range(1, SERVERS + 1)}
     standby = min(set(urls) - {operator.cluster.leader()})
+    team = {
+        "holdfast_config": [{"path": "secret/declared", "data": {"by": "build"}}],
+        "holdfast_token_command": ["sh", "-c", "echo the directory is down >&2; exit 1"],
+    }
 
     def run_script(server: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [sys.executable, "-c", textwrap.dedent(blocks["python"])],
-            env={"VAULT_ADDR": urls[server], "VAULT_CACERT": str(operator.cluster.ca_cert)},
+            f'{export} && printf %s "$BAO_TOKEN"',
+            shell=True,
+            cwd=operator.place,
+            env={
+                "PATH": str(operator.cluster.programs),
+                "VAULT_ADDR": urls[server],
+                "VAULT_CACERT": str(operator.cluster.ca_cert),
+            },
             input="\n".join(operator.keys()["keys"]),
             start_new_session=True,  # Without a terminal, it reads the keys from its input.
             capture_output=True,
@@ -245,18 +262,23 @@ def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
     operator.run("bao token revoke -self")
     if product != "Vault 1":
         setting, instruction = re.search(rf"\| {product} \| `(.*?)` \|(.*)", section).groups()
-        operator.describe(SERVERS, **yaml.safe_load(setting))
+        operator.describe(SERVERS, **team, **yaml.safe_load(setting))
         if "Stop one standby" in instruction:
             operator.cluster.stop(standby)
-        operator.run(blocks["console"].strip())
-    script = run_script(standby)
-    assert script.returncode == 0, script.stderr
-    operator.store_root_token(script.stdout.strip())
+        opening = operator.type(open_endpoint)
+        assert opening.returncode, "holdfast_config cannot have been applied"
+        assert "the directory is down" in opening.stdout
+    generation = run_script(standby)
+    assert generation.stdout, generation.stderr
     if product != "Vault 1":
-        operator.describe(SERVERS)
-        operator.run(f"{PLAY}build")
+        operator.describe(SERVERS, **team)
+        operator.run(close_endpoint, generation.stdout)
         for server in urls:
             assert re.search("permission denied|unsupported", run_script(server).stderr)
+    operator.store_root_token(generation.stdout)
+    operator.describe(SERVERS)
+    if product != "Vault 1":
+        assert operator.cluster.get("secret/declared")["data"] == {"by": "build"}
 
 
 @pytest.mark.parametrize(("page", "command"), cases(EMERGENCIES))
@@ -273,6 +295,21 @@ def test_the_command_for_an_emergency_succeeds(operator: Reader, page: str, comm
     operator.run(command, token)
     if "step-down" in command:
         operator.run(f"{PLAY}unseal")  # This waits for the election.
+
+
+def test_both_logins_work_without_the_root_token(operator: Reader) -> None:
+    """The page's commands above have created them."""
+    usual, emergency = blocks("tokens-and-policies", "console", "Two logins")[-2:]
+    without_root = "set -e; export VAULT_TOKEN=revoked\n"
+    assert "is healthy" in operator.run(without_root + usual)
+    for _attempt in range(6):
+        assert operator.type("bao write auth/emergency/login/admin password=wrong").returncode
+    operator.describe(SERVERS, holdfast_token_command=["false"])
+    assert "is healthy" in operator.run(without_root + emergency)
+    operator.describe(SERVERS)
+    token = operator.run("bao write -field=token auth/emergency/login/admin password=@emergency.password").strip()
+    begin = next(line for line in commands(EMERGENCIES[0]) if "generate-root" in line)
+    operator.run(f"{begin} && bao operator generate-root -cancel", token)
 
 
 @pytest.mark.parametrize(
