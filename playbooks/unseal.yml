@@ -7,6 +7,7 @@
 # key, the report has the command for its restart.
 #
 # While a leader serves, the servers are unsealed one at a time. The play stops at the first that does not follow it.
+# It also fails if the unsealed servers elect two leaders.
 #
 # If each key holder has one key, each runs this with that key in holdfast_shares_file and with holdfast_partial=true.
 # Their controllers need only the cluster's CA certificate. The servers unseal when the threshold is reached.
@@ -32,6 +33,7 @@
           holdfast.raft.raft_unseal:
             url: "{{ holdfast_plan.play_urls }}"
             watched: "{{ holdfast_plan.api.url }}"
+            left_out: "{{ holdfast_plan.api.url | difference(holdfast_plan.play_urls) }}"
             last: "{{ holdfast_plan.lost_urls }}"
             recovery_keys: "{{ holdfast_plan.leaves_a_seal }}"
             old_keys_dir: "{{ holdfast_plan.old_keys }}"

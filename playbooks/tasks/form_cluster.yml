@@ -9,6 +9,7 @@
           holdfast.raft.raft_bootstrap:
             url: "{{ holdfast_plan.first_url }}"
             peers: "{{ holdfast_plan.api.url | difference([holdfast_plan.first_url]) }}"
+            watched: "{{ holdfast_plan.watched_urls }}"
             secret_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"
             secret_threshold: "{{ holdfast_plan.new_cluster.secret_threshold }}"
             recovery_shares: "{{ holdfast_plan.new_cluster.secret_shares }}"

@@ -112,25 +112,26 @@ class ActionModule(NormalAction):  # type: ignore[misc]
             is_own_account = self._is_local() and not internals.become_plugin(self)
             environment = self._environment() if is_own_account else internals.task_environment(self)
             self._task.args = with_listed_servers(self._task.args, api, environment, is_own_account)
-        if self._module() == "raft_unseal" and forecast.is_users_play(values):
+        if self._module() in ("raft_unseal", "raft_join") and forecast.is_users_play(values):
             self._task.args = with_watched_servers(self._task.args, api)
         return values
 
-    def _task_lock(self, values: Values) -> t.ContextManager[None]:
-        """Return the context in which no other task changes this task's cluster, if the task needs that."""
-        if self._task.check_mode:
-            return contextlib.nullcontext()
+    @contextlib.contextmanager
+    def _task_lock(self, values: Values) -> t.Iterator[None]:
+        """Keep other tasks from changing this task's cluster during the block, if the task needs that."""
 
         def raft_info(options: Values) -> Values:
             result: Values = self._execute_module("holdfast.raft.raft_info", options, task_vars=values)
             return result
 
-        if self._module() == "raft_unseal" and "watched" in self._task.args and forecast.is_users_play(values):
-            return task_lock.unsealing(self._task.args, raft_info)
-        if not task_lock.is_needed(self._module(), self._task.args):
-            return contextlib.nullcontext()
-        host = "" if self._is_local() else str(self._task.delegate_to or values["inventory_hostname"])
-        return task_lock.holding(self._module(), self._task.args, self._environment(), host, raft_info)
+        module, arguments = self._module(), self._task.args
+        with contextlib.ExitStack() as locks:
+            if not self._task.check_mode and task_lock.is_needed(module, arguments):
+                host = "" if self._is_local() else str(self._task.delegate_to or values["inventory_hostname"])
+                locks.enter_context(task_lock.holding(module, arguments, self._environment(), host, raft_info))
+            if not self._task.check_mode and forecast.is_users_play(values):
+                locks.enter_context(task_lock.unsealing(module, arguments, raft_info))
+            yield
 
     def _environment(self) -> Values:
         """Return the module's environment, as far as the controller knows it."""

@@ -41,6 +41,11 @@ options:
     type: list
     elements: str
     default: []
+  watched:
+    description: Private. The servers that may lead or must follow, if they are not those in O(peers).
+    type: list
+    elements: str
+    version_added: 0.12.0
   secret_shares:
     description: The number of unseal keys to generate (Shamir seal).
     type: int
@@ -95,7 +100,10 @@ options:
     type: list
     elements: str
   unseal:
-    description: Also unseal O(url) with the stored keys. Cannot be combined with O(pgp_keys) or O(pgp_key_files).
+    description:
+      - Also unseal O(url) with the stored keys. Cannot be combined with O(pgp_keys) or O(pgp_key_files).
+      - Like M(holdfast.raft.raft_unseal), it keeps the old members of a recovered cluster from electing a second
+        leader. That needs the other servers as peers.
     type: bool
     default: false
   ha_storage:
@@ -233,6 +241,8 @@ from ..module_utils._cluster import election, forecasting, module_base
 from ..module_utils._cluster.seal import init as seal_init
 from ..module_utils._cluster.seal import pgp
 from ..module_utils._cluster.seal.key_store import CommandKeyStore, FileKeyStore, KeyStore, NoKeyStore
+from ..module_utils._cluster.seal.one_leader import LeaderGuard
+from ..module_utils._cluster.seal.unseal import needs_keys
 from ..module_utils._http.client import Client
 
 
@@ -273,6 +283,12 @@ def _prepare(module: AnsibleModule, key_store: KeyStore) -> seal_init.Bootstrap:
         waiter=module_base.waiter_of(module),
         patient=params["wait"] and not module.check_mode,
     )
+
+
+def _guard(module: AnsibleModule, job: seal_init.Bootstrap) -> LeaderGuard:
+    params = module.params
+    others = params["peers"] if params["watched"] is None else params["watched"]
+    return LeaderGuard([job.client.url, *others], job.client.settings, params["wait_timeout"])
 
 
 def _check_key_files(module: AnsibleModule, job: seal_init.Bootstrap) -> dict[str, object]:
@@ -318,7 +334,7 @@ def _activate(module: AnsibleModule, job: seal_init.Bootstrap) -> dict[str, obje
     params = module.params
     was_sealed = job.nodes[0].sealed
     if params["unseal"]:
-        job.unseal(params["wait"])
+        job.unseal(_guard(module, job), params["wait"])
     if params["ha_storage"] and not job.activate_ha_storage():
         module.warn(
             f"{params['url']} was not changed: other servers already form a cluster on its storage. Join it to that "
@@ -356,6 +372,8 @@ def _predict(module: AnsibleModule, job: seal_init.Bootstrap) -> dict[str, objec
     result = _check_key_files(module, job)
     if not job.initialized_url and isinstance(job.key_store, FileKeyStore) and (obstacle := job.key_store.obstacle()):
         module.warn(f"a real run fails, unless an earlier task removes this cause: {obstacle}")
+    if params["unseal"] and not stopped_urls and needs_keys(job.nodes[0]):
+        _guard(module, job).predict(job.nodes[0])
     after = job.predict(unseal=params["unseal"], ha_storage=params["ha_storage"])
     if before != after:
         result.update(forecasting.predict(module, opened=[params["url"]]))
@@ -368,6 +386,7 @@ def main() -> None:
         **module_base.connection(many=False),
         **module_base.waiting(),
         "peers": {"type": "list", "elements": "str", "default": []},
+        "watched": {"type": "list", "elements": "str"},
         "secret_shares": {"type": "int", "default": 5, "no_log": False},
         "secret_threshold": {"type": "int", "default": 3, "no_log": False},
         "pgp_keys": {"type": "list", "elements": "str", "no_log": False},

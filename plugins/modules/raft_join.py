@@ -16,6 +16,8 @@ description:
   - With a Shamir seal, a join has two phases, the join request and the unseal. With O(shares_file), O(shares) or
     O(shares_command), this task does both.
   - A server that has joined already is only unsealed, so the same task brings it back after a restart.
+  - Like M(holdfast.raft.raft_unseal), it keeps the old members of a recovered cluster from electing a second leader.
+    That needs all servers in O(cluster_url), or in the variable C(holdfast_api).
   - The task fails for a server that belongs to another cluster or was removed from this one. The error says which data
     to wipe.
 author:
@@ -50,6 +52,12 @@ options:
       - Defaults to O(leader_api_addr). With four or more servers, list them all, which saves a wait after a restart.
     type: list
     elements: str
+  watched:
+    description: Private. Further servers that may lead or must follow.
+    type: list
+    elements: str
+    default: []
+    version_added: 0.12.0
   leader_api_addr:
     description:
       - The API address of any cluster member, as reachable from the joining server.
@@ -374,6 +382,7 @@ def _prepare(module: AnsibleModule, request: dict[str, object], settings: Settin
         keeps_role=params["keep_role"],
         waits=params["wait"],
         wait_for=params["wait_for"],
+        watched_urls=params["watched"],
     )
 
 
@@ -466,6 +475,8 @@ def _predict(module: AnsibleModule, request: dict[str, object]) -> dict[str, obj
     if is_stopped and observed.view_error and not cluster_waits:
         raise RaftError(observed.view_error, UNREACHED)
 
+    if not waiting_urls:
+        job.predict_unseal(observed)
     after = job.predict(observed, is_new_cluster=lacks_keys)
     if not waiting_urls and (warning := _warning(module, job, after, observed)):
         module_base.warn(module, warning)
@@ -501,6 +512,7 @@ def main() -> None:
         **file_options,
         "node_id": {"type": "str", "required": True},
         "cluster_url": {"type": "list", "elements": "str"},
+        "watched": {"type": "list", "elements": "str", "default": []},
         "leader_api_addr": {"type": "str"},
         "auto_join": {"type": "str"},
         "auto_join_scheme": {"type": "str", "choices": ["http", "https"]},

@@ -266,7 +266,7 @@ def test_a_seal_migration_may_end_just_before_the_keys_are_submitted(
         server.request("PUT", "sys/seal")
         client = Client(server.url, Settings(token=server.token, user_urls=(server.url,)))
         outdated = dataclasses.replace(read_node(client), migrates=True)
-        unseal.submit(client, outdated, server.shares())
+        unseal.submit(client, outdated, server.shares(), guard=None)
         assert read_node(client).sealed is stays_sealed
 
 

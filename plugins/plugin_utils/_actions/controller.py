@@ -149,8 +149,8 @@ def with_listed_servers(
 
 
 def with_watched_servers(arguments: Values, api: t.Mapping[str, t.Any]) -> Values:
-    """Return raft_unseal's arguments, so that a task for some of the servers of `api` looks for a leader among all."""
-    urls = names(arguments.get("url"))
+    """Return the arguments of raft_unseal or raft_join, so that a task for some servers of `api` watches all."""
+    urls = [url for option in ("url", "cluster_url", "leader_api_addr") for url in names(arguments.get(option))]
     others = [url for url in names(api.get("url")) if not have_common_url([url], urls)]
     if others and have_common_url(urls, names(api["url"])):
         return {"watched": [*urls, *others], **arguments}

@@ -64,16 +64,28 @@ def holding(
     return lock.holding(identities, ", ".join(urls) or host, _timeout(arguments))
 
 
-def unsealing(arguments: Values, raft_info: t.Callable[[Values], Values]) -> t.ContextManager[None]:
+def unsealing(module: str, arguments: Values, raft_info: t.Callable[[Values], Values]) -> t.ContextManager[None]:
     """Return a context manager in which one task at a time unseals servers beside a leader.
 
     Otherwise two old members could elect a second leader. A task waits for nothing while no leader serves.
     """
-    urls = names(arguments["url"])
-    nodes = _read_nodes(names(arguments["watched"]), arguments, raft_info, UNSEAL_STATUS_TIMEOUT_S)
-    has_work = any(node["reachable"] and node["sealed"] for node in nodes if have_common_url([node["url"]], urls))
+    urls = names(arguments.get("url"))
+    others = _servers_beside(module, arguments)
+    if not urls or not others:
+        return contextlib.nullcontext()
+    nodes = _read_nodes(list(dict.fromkeys([*urls, *others])), arguments, raft_info, UNSEAL_STATUS_TIMEOUT_S)
+    has_work = any(node["initialized"] and node["sealed"] for node in nodes if have_common_url([node["url"]], urls))
     identities = [f"unseal {node['cluster_id']}" for node in nodes if has_work and node["is_leader"]]
     return lock.holding(identities, ", ".join(urls), _timeout(arguments))
+
+
+def _servers_beside(module: str, arguments: Values) -> list[str]:
+    """Return the servers that a task watches while it unseals. There are none if it sends no keys."""
+    if module == "raft_bootstrap" and boolean(arguments.get("unseal"), strict=False):
+        return names(arguments.get("peers"))
+    if module in ("raft_unseal", "raft_join"):
+        return names(arguments.get("watched") or arguments.get("cluster_url"))
+    return []
 
 
 def _read_nodes(

@@ -675,3 +675,15 @@ def _encode(status: int, body: t.Any) -> bytes:
     elif "data" in body:
         body = {"request_id": "r", "lease_id": "", "renewable": False, "lease_duration": 0, **body, "auth": None}
     return json.dumps(body).encode()
+
+
+def lead_alone(lab: Lab, name: str, once_unsealed: t.Sequence[str] = ()) -> None:
+    """Let a server lead its own side of the cluster, as soon as the servers `once_unsealed` are open."""
+    node = lab.nodes[name]
+    status = node.leader
+
+    def leader() -> dict[str, t.Any]:
+        leads = not any(lab.nodes[other].sealed for other in once_unsealed)
+        return {**status(), "is_self": leads, "leader_address": node.url}
+
+    node.leader = leader  # type: ignore[method-assign]

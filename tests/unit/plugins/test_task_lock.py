@@ -71,14 +71,16 @@ def test_two_hosts_initialise_one_cluster(lab, tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-def test_the_tasks_of_two_hosts_unseal_only_one_server_that_does_not_follow(lab, tmp_path, monkeypatch):
+@pytest.mark.parametrize("module", ["raft_unseal", "raft_join"])
+def test_the_tasks_of_two_hosts_unseal_only_one_server_that_does_not_follow(lab, tmp_path, monkeypatch, module):
     cluster = lab.cluster("n1", "n2", "n3")
     old_members = [lab.nodes["n2"], lab.nodes["n3"]]
     for node in old_members:
         node.sealed = True
         node.stuck_at = cluster.index - 1
     delay(monkeypatch, "unseal", 4)
-    task = {"holdfast.raft.raft_unseal": lab.params(url=OWN_URL, shares=cluster.shares, wait_timeout=6)}
+    options = {"node_id": OWN_ID, "leader_api_addr": lab.nodes["n1"].url} if module == "raft_join" else {}
+    task = {f"holdfast.raft.{module}": lab.params(url=OWN_URL, shares=cluster.shares, wait_timeout=6, **options)}
     status, text = run(tmp_path, old_members, task, holdfast_api={"url": lab.params(cluster)["url"]})
     assert sorted(node.sealed for node in old_members) == [False, True], text
     assert status != 0

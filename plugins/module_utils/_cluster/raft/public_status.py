@@ -16,12 +16,6 @@ from ..session import POLL_INTERVAL_S, read_nodes, try_node
 from ..workers import impatient
 
 
-def is_foreign(node: Node, members: t.Sequence[Node]) -> bool:
-    """Return whether a server has another cluster ID than all of the `members` that report one."""
-    cluster_ids = {member.cluster_id for member in members if member.cluster_id and member.url != node.url}
-    return bool(node.cluster_id and cluster_ids) and node.cluster_id not in cluster_ids
-
-
 def doubt_about(node: Node, members: t.Sequence[Node], log_index: int) -> str:
     """Return why an unsealed server may not follow the leader of `members`, or "".
 

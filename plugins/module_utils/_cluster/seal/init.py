@@ -23,6 +23,7 @@ from ..session import RAFT, check_not_removed, read_node, read_nodes, try_node
 from ..workers import within
 from .key_parser import shares_in, token_in
 from .key_store import CHECK_MOUNTS, KeyStore
+from .one_leader import LeaderGuard
 from .unseal import unseal
 
 SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
@@ -211,11 +212,11 @@ class Bootstrap:
         if unsent or (refused and node.reachable):
             self.key_store.abandon()
 
-    def unseal(self, wait: bool) -> None:
+    def unseal(self, guard: LeaderGuard, wait: bool) -> None:
         """Unseal the server if it is initialised, and wait for a leader, without which no other server can join."""
         if not self.nodes[0].initialized:
             return
-        unseal(self.client, shares_in(self.kept), self.waiter, wait)
+        unseal(self.client, shares_in(self.kept), self.waiter, None if self.formed else guard, wait)
         if not wait:
             return
         if self.formed:
@@ -227,6 +228,7 @@ class Bootstrap:
             )
         elif not self.nodes[0].shared:  # With `ha_storage`, it may have no Raft cluster yet.
             self._wait_for_earlier_cluster()
+            guard.finish()
 
     def activate_ha_storage(self) -> bool:
         """Bootstrap Raft for `ha_storage` if it has no members yet.

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import typing as t
 
 from ..._base import progress, server_texts
@@ -19,6 +20,7 @@ from ..models import Node
 from ..session import check_not_removed, read_node
 from ..workers import within
 from .key_parser import share_bytes
+from .one_leader import LeaderGuard
 
 SHAMIR = "shamir"
 OPENS_BY_RESTART = "uses auto-unseal. After it was sealed over the API, it unseals only when it is restarted"
@@ -47,6 +49,11 @@ def takes_shares(node: Node) -> bool:
     return node.seal_type in ("", SHAMIR) or node.migrates
 
 
+def needs_keys(node: Node) -> bool:
+    """Return whether `node` is sealed, and waits for unseal keys."""
+    return node.reachable and node.initialized and node.sealed and takes_shares(node)
+
+
 def may_need_old_keys(node: Node) -> bool:
     """Return whether `node` would keep its unseal keys if it missed a rekey. A sealed holdfast server does not."""
     return node.seal_type == SHAMIR and node.product != HOLDFAST.name and not (node.shared or node.migrates)
@@ -63,7 +70,9 @@ def needed(node: Node, shares: t.Sequence[str]) -> list[str]:
     return distinct[: node.threshold]
 
 
-def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool = True) -> Node:
+def unseal(
+    client: Client, shares: t.Sequence[str], waiter: Waiter, guard: LeaderGuard | None, wait: bool = True
+) -> Node:
     """Unseal one server, unless it is already unsealed, and return its state.
 
     Progress from another client is reset first. The result is polled for, because a joining server stays sealed until
@@ -73,7 +82,7 @@ def unseal(client: Client, shares: t.Sequence[str], waiter: Waiter, wait: bool =
     if not node.initialized:
         raise RaftError(f"{node.url} is not initialised: use raft_bootstrap for a new cluster, raft_join for a member")
     if node.sealed and takes_shares(node):
-        submit(client, node, shares)
+        submit(client, node, shares, guard)
     if not wait:
         return read_node(client)
     node = waiter.until(
@@ -93,17 +102,18 @@ def _describe_sealed(node: Node) -> str:
     return node.seal_warning or "sealed"
 
 
-def submit(client: Client, node: Node, shares: t.Sequence[str]) -> None:
+def submit(client: Client, node: Node, shares: t.Sequence[str], guard: LeaderGuard | None) -> None:
     """Reset any unseal progress and submit the keys that `node` needs, without waiting.
 
     Raises the same errors as `unseal`.
     """
-    add(client, node, needed(node, shares), afresh=bool(node.progress))
+    add(client, node, needed(node, shares), guard, afresh=bool(node.progress))
 
 
-def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = False) -> None:
+def add(client: Client, node: Node, shares: t.Sequence[str], guard: LeaderGuard | None, afresh: bool = False) -> None:
     """Submit keys to `node`, on top of its progress or, with `afresh`, after a reset.
 
+    `guard` may be None only for a server that cannot be an old member of a recovered cluster.
     Raises the same errors as `unseal`.
     """
     if not all(map(share_bytes, shares)):
@@ -111,8 +121,13 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
             f"{node.url} got no unseal keys: those given are encrypted or damaged. Each must be a single word in "
             "hexadecimal or base64"
         )
-    if afresh:
-        client.put("sys/unseal", {"reset": True})
+    with guard.turn(node) if guard else contextlib.nullcontext():
+        if afresh:
+            client.put("sys/unseal", {"reset": True})
+        _send(client, node, shares)
+
+
+def _send(client: Client, node: Node, shares: t.Sequence[str]) -> None:
     for position, share in enumerate(shares):
         request: dict[str, t.Any] = {"key": share}
         if node.migrates:
@@ -127,7 +142,7 @@ def add(client: Client, node: Node, shares: t.Sequence[str], afresh: bool = Fals
                 current = read_node(client)
                 if not current.migrates:
                     if takes_shares(current):
-                        add(client, current, shares[position:])
+                        _send(client, current, shares[position:])
                     return
             if exc.status not in (400, 500):
                 raise

@@ -180,7 +180,8 @@ class Restore:
         )
         nodes = read_nodes(urls, self.settings)
         urls = self.served = [node.url for node in nodes if node.threshold]
-        for_each(urls, lambda url: unseal(Client(url, self.settings), self.shares, self.waiter))
+        # A shared database allows only one leader.
+        for_each(urls, lambda url: unseal(Client(url, self.settings), self.shares, self.waiter, guard=None))
         if urls:
             cluster = Cluster(urls, self.settings)
             self.waiter.until(

@@ -17,7 +17,7 @@ from ..._base.products import HOLDFAST, KINDS
 from ..._cluster.audit import Table
 from ..._cluster.backup.record import Record
 from ..._cluster.models import ClusterView, Node, Server
-from ..._cluster.raft.split_brain import still_lost
+from ..._cluster.split_brain import still_lost
 from ..._host.probing import Check
 from .host_report import HostReport
 

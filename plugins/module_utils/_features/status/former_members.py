@@ -9,7 +9,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._cluster.raft import removed
-from ..._cluster.raft.split_brain import describe_rivals, rival_leaders
+from ..._cluster.split_brain import describe_rivals, rival_leaders
 from . import remedies
 from .evidence import Evidence, ServerFacts
 from .finding import Command, Diagnosis, only_if, playbook

@@ -17,8 +17,8 @@ from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, RaftErro
 from ..._cluster import token as api_token
 from ..._cluster.models import ClusterView, Node
 from ..._cluster.raft.membership import patient_view
-from ..._cluster.raft.split_brain import after_election
 from ..._cluster.session import RAFT, Cluster, read_nodes, try_node
+from ..._cluster.split_brain import after_election
 from ..._cluster.workers import for_each
 from ..._host.probing import Check, Probes
 from ..._http.client import Client, Settings

@@ -12,7 +12,7 @@ from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.models import Node
-from ....module_utils._cluster.raft.split_brain import describe_rivals, rival_leaders, still_lost
+from ....module_utils._cluster.split_brain import describe_rivals, rival_leaders, still_lost
 from ....module_utils._features.status import reading
 from ..._plan import members
 from ..._plan.inventory.hosts import api_address

@@ -9,7 +9,7 @@ from __future__ import annotations
 import dataclasses
 import typing as t
 
-from ....module_utils._cluster.raft.split_brain import describe_rivals
+from ....module_utils._cluster.split_brain import describe_rivals
 
 
 @dataclasses.dataclass(frozen=True)

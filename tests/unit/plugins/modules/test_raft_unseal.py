@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 from __future__ import annotations
 
+import contextlib
 import itertools
 import json
 import pathlib
@@ -15,7 +16,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.workers imp
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Client
 from ansible_collections.holdfast.raft.plugins.modules import raft_unseal
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
-from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
+from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab, lead_alone
 
 
 def run(params: dict[str, t.Any], check: bool = False) -> dict[str, t.Any]:
@@ -434,3 +435,89 @@ def test_a_leader_that_stops_responding_lifts_no_refusal(
     with pytest.raises(ModuleFailed, match="does not follow the leader"):
         run(params(lab, shares=cluster.shares, wait_timeout=1))
     assert len(sealed_servers(lab)) == 1
+
+
+@pytest.fixture
+def four(lab: Lab) -> FakeCluster:
+    """Provide a leader, its follower, the sealed n3, and n4, which is unsealed and gets no more of the log."""
+    found = lab.cluster("n1", "n2", "n3", "n4")
+    lab.nodes["n3"].sealed = True
+    lab.nodes["n4"].stuck_at = found.index - 1
+    return found
+
+
+def test_a_member_that_is_cut_off_keeps_no_other_sealed(lab: Lab, four: FakeCluster) -> None:
+    options = params(lab, shares=four.shares, wait_timeout=1)
+    assert run(options, check=True)["unsealed"] == run(options)["unsealed"] == [lab.nodes["n3"].url]
+    assert sealed_servers(lab) == []
+
+
+@pytest.mark.parametrize("sign", ["no follower", "another leader", "another cluster port", "a longer log"])
+def test_a_server_with_a_sign_of_a_recovery_keeps_others_sealed(lab: Lab, four: FakeCluster, sign: str) -> None:
+    status = lab.nodes["n4"].leader()
+    if sign == "no follower":
+        lab.nodes["n2"].stop()
+    elif sign == "another leader":
+        status["leader_address"] = lab.nodes["n3"].url
+    elif sign == "another cluster port":
+        status["leader_cluster_address"] = "https://127.0.0.1:1"
+    else:
+        status["raft_applied_index"] = four.index + 1
+    lab.nodes["n4"].responses["sys/leader"] = (200, status)
+    with pytest.raises(ModuleFailed, match="does not follow the leader"):
+        run(params(lab, shares=four.shares, ignore=["unreachable"], wait_timeout=1))
+    assert sealed_servers(lab) == ["n3"]
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_a_limit_leaves_out_a_server_that_names_an_earlier_leader(lab: Lab, four: FakeCluster, is_lost: bool) -> None:
+    keep_old_data(lab, "n4", four.index - 1, leader="n3")
+    *others, limit, left_out = params(lab)["url"]
+    options = lab.params(url=[limit], watched=[*others, limit, left_out], left_out=[*others, left_out], wait_timeout=1)
+    with pytest.raises(ModuleFailed, match="does not follow") if is_lost else contextlib.nullcontext():
+        run({**options, "shares": four.shares, "last": [limit] if is_lost else []})
+    assert lab.nodes["n3"].sealed is is_lost
+
+
+def test_a_holdfast_server_that_follows_waits_for_no_other(lab: Lab, cluster: FakeCluster) -> None:
+    for node in lab.nodes.values():
+        node.holdfast = True
+    lab.nodes["n3"].sealed = False
+    keep_old_data(lab, "n3", cluster.index - 1, leader="n2")
+    run(params(lab, shares=cluster.shares, wait_timeout=1))
+    assert sealed_servers(lab) == []
+
+
+@pytest.mark.parametrize("is_alone", [False, True], ids=["one task", "the last host's task"])
+def test_a_task_that_has_made_a_second_leader_fails(lab: Lab, cluster: FakeCluster, is_alone: bool) -> None:
+    """No leader serves before the task, so it cannot know the old members."""
+    lab.nodes["n1"].sealed = True
+    lab.nodes["n3"].sealed = False
+    keep_old_data(lab, "n3", cluster.index - 1, leader="n2")
+    for name in ("n1", "n2"):
+        lead_alone(lab, name, once_unsealed=["n1", "n2"])
+    options = params(lab, shares=cluster.shares)
+    if is_alone:
+        lab.nodes["n2"].sealed = False
+        options.update(url=[lab.nodes["n1"].url], watched=options["url"])
+    with pytest.raises(ModuleFailed, match=f"two leaders: .*{lab.nodes['n2'].url}") as caught:
+        run(options)
+    assert lab.nodes["n1"].url in caught.value.result["unsealed"]
+
+
+def test_two_leaders_from_before_the_task_keep_no_follower_sealed(lab: Lab, cluster: FakeCluster) -> None:
+    lab.nodes["n2"].sealed = False
+    lead_alone(lab, "n2")
+    assert run(params(lab, shares=cluster.shares))["unsealed"] == [lab.nodes["n3"].url]
+
+
+@pytest.mark.parametrize("lagging", [["n3"], ["n2", "n3"]])
+def test_after_an_election_only_several_lagging_servers_fail_the_task(
+    lab: Lab, cluster: FakeCluster, lagging: list[str]
+) -> None:
+    for name in lagging:
+        keep_old_data(lab, name, cluster.index - 1)
+    lead_alone(lab, "n1", once_unsealed=["n2", "n3"])
+    with pytest.raises(ModuleFailed, match="does not follow") if len(lagging) > 1 else contextlib.nullcontext():
+        run(params(lab, shares=cluster.shares, wait_timeout=1))
+    assert sealed_servers(lab) == []

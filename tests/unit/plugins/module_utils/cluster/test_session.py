@@ -56,5 +56,5 @@ def test_the_same_error_after_the_last_key_counts_as_unsealed() -> None:
             return Response(200, {"sealed": True})
 
     shares = ["ab" * 33, "cd" * 33]
-    add(t.cast(t.Any, Sealed()), Node(Sealed.url, seal_type="static", migrates=True), shares)
+    add(t.cast(t.Any, Sealed()), Node(Sealed.url, seal_type="static", migrates=True), shares, guard=None)
     assert given == [("sys/unseal", {"key": share, "migrate": True}) for share in shares]

@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.models import ClusterView, Node, Server
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication, restart_check
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft.split_brain import rival_leaders
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.split_brain import rival_leaders
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import expecting
 
 URL = "https://n2:8200"

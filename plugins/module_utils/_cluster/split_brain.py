@@ -10,12 +10,18 @@ import dataclasses
 import time
 import typing as t
 
-from ..._base.waiter import Waiter
-from ..._http.client import Settings
-from ..models import Node
-from ..session import POLL_INTERVAL_S, read_nodes
+from .._base.waiter import Waiter
+from .._http.client import Settings
+from .models import Node
+from .session import POLL_INTERVAL_S, read_nodes
 
 STEP_DOWN_S = 4.0  # After an election, the last leader may need this long to notice it.
+
+
+def is_foreign(node: Node, members: t.Sequence[Node]) -> bool:
+    """Return whether a server has another cluster ID than all of the `members` that report one."""
+    cluster_ids = {member.cluster_id for member in members if member.cluster_id and member.url != node.url}
+    return bool(node.cluster_id and cluster_ids) and node.cluster_id not in cluster_ids
 
 
 def rival_leaders(nodes: t.Iterable[Node]) -> list[Node]:
