@@ -16,6 +16,8 @@ description:
   - With O(unseal=true), it also unseals that server, in a new cluster or after a restart.
   - With O(ha_storage=true), the module activates Raft on a server that stores its data elsewhere
     (C(sys/storage/raft/bootstrap)).
+  - The response to the initialisation has the only copy of the keys, so the module waits at least ten minutes for it,
+    whatever O(timeout) says.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:

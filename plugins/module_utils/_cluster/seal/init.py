@@ -30,6 +30,7 @@ SHAMIR = ("secret_shares", "secret_threshold", "pgp_keys")
 ROOT_KEY = "root_token_pgp_key"
 PUBLIC_KEY = 6  # the tag of the first packet in a public PGP key
 AUTOMATIC = ("recovery_shares", "recovery_threshold", "recovery_pgp_keys")
+INIT_TIMEOUT_S = 600.0  # With auto-unseal, an initialisation makes several requests to a key service.
 
 
 def check_numbers(n: int, k: int, shares: str = SHAMIR[0], threshold: str = SHAMIR[1]) -> None:
@@ -183,13 +184,14 @@ class Bootstrap:
         self.key_store.prepare()
         with _uninterrupted():  # The response has the only copy of the keys.
             try:
-                response = self.client.put_raw("sys/init", fields)
+                response = self.client.put_raw("sys/init", fields, max(INIT_TIMEOUT_S, self.waiter.timeout))
                 progress.record(f"initialised {self.client.url}")
             except RaftError as exc:
                 self._handle_init_error(exc)
                 raise
             self.key_store.keep(response)
         progress.record("stored its keys")
+        self.waiter = Waiter(self.waiter.timeout)  # A slow response leaves the next steps their whole time.
         self.kept = response
         self.formed = True
         self.nodes = [dataclasses.replace(self.nodes[0], initialized=True), *self.nodes[1:]]
@@ -288,10 +290,12 @@ class Bootstrap:
             )
 
     def _lost_keys_message(self) -> str:
+        urls = ", ".join(node.url for node in self.nodes)
         return (
-            f"{self.client.url} was initialised, but a run of this controller was interrupted before its unseal keys "
-            "were stored. Unless another controller initialised it and has them, they are lost. The server holds no "
-            "data yet, so in that case stop it, move its data directory away, start it, and run again"
+            f"{self.client.url} was initialised, but this controller's request was interrupted before its unseal keys "
+            "were stored. Unless another controller initialised it and has them, they are lost. The cluster holds no "
+            f"data yet, so in that case stop all its servers ({urls}), because the others may join by themselves. For "
+            "each, move its data directory away. Then start them, and run again"
         )
 
 

@@ -8,6 +8,7 @@ import signal
 import stat
 import subprocess
 import sys
+import threading
 import typing as t
 
 import pytest
@@ -278,6 +279,31 @@ def killed(params: dict[str, t.Any], at: str) -> None:
         [sys.executable, str(KILLER), at], input=arguments, text=True, env=environment, capture_output=True, check=False
     )
     assert done.returncode == -signal.SIGKILL, done.stderr
+
+
+def test_a_slow_initialisation_keeps_its_keys(
+    node: FakeNode, params: dict[str, t.Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    initialize = node.init
+
+    def slowly(body: dict[str, t.Any]) -> t.Any:
+        threading.Event().wait(1.5)  # The tests' clock would skip a sleep.
+        return initialize(body)
+
+    monkeypatch.setattr(node, "init", slowly)
+    node.is_direct = False  # Only a real connection times out.
+    run({**params, "timeout": 1, "wait_timeout": 1, "unseal": True})
+    assert json.loads(pathlib.Path(params["shares_file"]).read_text())["keys_base64"] == node.cluster.shares
+    assert not node.sealed
+
+
+def test_the_advice_for_lost_keys_names_every_server(lab: Lab, node: FakeNode, params: dict[str, t.Any]) -> None:
+    """With retry_join, an emptied server would join the others again."""
+    peer = lab.node("n2")
+    node.drop_init_answer = True
+    for _run in range(2):
+        with pytest.raises(ModuleFailed, match=rf"stop all its servers \({node.url}, {peer.url}\)"):
+            run({**params, "peers": [peer.url]})
 
 
 def test_a_kill_between_init_and_storing_the_keys_is_reported(node: FakeNode, params: dict[str, t.Any]) -> None:
