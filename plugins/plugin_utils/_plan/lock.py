@@ -21,6 +21,7 @@ import fcntl
 import functools
 import hashlib
 import json
+import multiprocessing
 import os
 import pathlib
 import secrets
@@ -157,9 +158,8 @@ def holding(identities: t.Iterable[str], cluster: str, timeout: float) -> t.Iter
     `cluster` names it in messages. Warn if the lock is unavailable. Raise AnsibleActionFail if the wait times out.
     """
     names = sorted({_name(f"task {identity}") for identity in identities})
-    for attempt, _round in enumerate(Waiter(timeout).rounds()):
-        if attempt:
-            _check_still_running()
+    for _round in Waiter(timeout).rounds():
+        _check_still_running()
         with _Task() as task:
             if _try_task_locks(task, names, cluster):
                 yield
@@ -185,7 +185,10 @@ def _try_task_locks(task: _Task, names: list[str], cluster: str) -> bool:
 
 
 def _check_still_running() -> None:
-    if _run.main_pid not in (os.getpid(), os.getppid()):
+    # In a user's play, only the workers import this file, so each takes itself for the main process.
+    parent = multiprocessing.parent_process()
+    main_pid = parent.pid if parent else _run.main_pid
+    if main_pid not in (os.getpid(), os.getppid()):
         raise AnsibleLookupError("ansible-playbook has ended while this task waited; nothing was changed")
 
 

@@ -5,9 +5,13 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
+import pathlib
+import signal
 import threading
 
 import pytest
+from framework.waiting import until
 
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions import task_lock
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeNode
@@ -71,7 +75,7 @@ def test_two_hosts_initialise_one_cluster(lab, tmp_path, monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("module", ["raft_unseal", "raft_join"])
+@pytest.mark.parametrize("module", ["raft_unseal", pytest.param("raft_join", marks=pytest.mark.gate)])
 def test_the_tasks_of_two_hosts_unseal_only_one_server_that_does_not_follow(lab, tmp_path, monkeypatch, module):
     cluster = lab.cluster("n1", "n2", "n3")
     old_members = [lab.nodes["n2"], lab.nodes["n3"]]
@@ -84,6 +88,33 @@ def test_the_tasks_of_two_hosts_unseal_only_one_server_that_does_not_follow(lab,
     status, text = run(tmp_path, old_members, task, holdfast_api={"url": lab.params(cluster)["url"]})
     assert sorted(node.sealed for node in old_members) == [False, True], text
     assert status != 0
+
+
+@pytest.mark.slow
+@pytest.mark.gate
+def test_a_waiting_task_ends_with_its_killed_play(lab, tmp_path, monkeypatch):
+    cluster = lab.cluster("n1", "n2", "n3", "n4", "n5")
+    change = FakeNode._change
+
+    def kill_the_play(*arguments):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(int((tmp_path / "pid").read_text()), signal.SIGKILL)
+        return change(*arguments)
+
+    monkeypatch.setattr(FakeNode, "_change", kill_the_play)
+    task = {"holdfast.raft.raft_peer": lab.params(cluster, node_id=OWN_ID, state="absent")}
+    # A lookup's shell is a child of the worker, whose parent is ansible-playbook.
+    task["when"] = f"lookup('pipe', 'cut -d \" \" -f 4 /proc/$PPID/stat > {tmp_path}/pid') == ''"
+    status, text = run(tmp_path, [lab.nodes["n2"], lab.nodes["n3"]], task)
+    assert status == -signal.SIGKILL, text
+    until(lambda: not any(str(tmp_path) in command for command in command_lines()))
+    assert len(cluster.members) == 4
+
+
+def command_lines():
+    for path in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):
+            yield path.read_text(errors="replace")
 
 
 @pytest.mark.slow
