@@ -20,6 +20,7 @@ description:
     That needs all servers in O(cluster_url), or in the variable C(holdfast_api).
   - The task fails for a server that belongs to another cluster or was removed from this one. The error says which data
     to wipe.
+  - A new server of OpenBao or Vault is refused if its version is older than the leader's.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:

@@ -7,22 +7,43 @@
 from __future__ import annotations
 
 from ..._base.address import is_same_address, is_same_url
-from ..._base.errors import RaftError, Refused
+from ..._base.errors import RaftError, Refused, Unreachable
 from ..._base.products import HOLDFAST
 from ..._base.symptoms import next_playbook
 from ..._base.text import PLAYBOOK_COMMAND, playbook_arguments
 from ..models import ClusterView, Node, Server
-from ..session import Cluster, read_node, read_nodes
+from ..session import Cluster, read_node, read_nodes, try_node
+from .mixed_versions import is_too_old
 
 MOVE = "stop it, move its data directory away, start it, and run again"
 
 
 def check_server(node: Node, node_id: str) -> None:
-    """Raise Refused for a server that reports its removal."""
+    """Raise Refused for a server that reports its removal, or whose storage cannot be part of a cluster."""
+    if node.outside and node.has_unshareable_storage:
+        raise Refused(
+            f"{node.url} has {node.storage_type} storage, not Raft, so it cannot join; nothing was changed. Give it "
+            'storage "raft" in its configuration, restart it, and run again'
+        )
     if node.removed:
         raise Refused(
             f"{node.url} was removed from its cluster and still holds its old data. If a playbook removed it, "
             f"finish the removal with the playbook shrink and -e holdfast_remove={node_id}; otherwise {MOVE}"
+        )
+
+
+def check_version(node: Node, cluster: Cluster) -> None:
+    """Raise Refused for a new server that is older than the leader. holdfast's versions can follow each other."""
+    if node.product == HOLDFAST.name:
+        return
+    try:
+        leader = try_node(cluster.leader(confirm=False), only_seal=True)
+    except Unreachable:  # The joining server may reach members that this machine does not.
+        return
+    if is_too_old(node.product, node.version, leader):
+        raise Refused(
+            f"{node.url} runs {node.product} {node.version}, but the leader runs {leader.version}, which no older "
+            f"version can follow; nothing was changed. Install {leader.version} or later there, and run again"
         )
 
 

@@ -2,9 +2,9 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The health of followers whose version cannot send heartbeats to the leader's. This module does no I/O.
+"""Followers with another version than the leader's. This module does no I/O.
 
-OpenBao 2.6 has renamed the service that carries these heartbeats. Raft still works between the versions, but autopilot
+OpenBao 2.6 has renamed the service that carries their heartbeats. Raft still works between the versions, but autopilot
 soon calls such a follower unhealthy. An upgrade could then never finish, so the follower's own status decides.
 """
 
@@ -25,6 +25,13 @@ def breaks_heartbeats(versions: t.Iterable[str]) -> bool:
     """Return whether some of these versions of OpenBao cannot exchange heartbeats. Unknown versions do not count."""
     known = [numbers for numbers in map(version_numbers, versions) if numbers]
     return bool(known) and min(known) < version_numbers(RENAMED_IN) <= max(known)
+
+
+def is_too_old(product: str, version: str, leader: Node) -> bool:
+    """Return whether a server cannot follow `leader`. OpenBao and Vault cannot read data that a newer version wrote."""
+    if not version or product != leader.product:
+        return False
+    return version_numbers(version) < version_numbers(leader.version)
 
 
 def with_addresses(view: ClusterView, nodes: t.Sequence[Node]) -> ClusterView:

@@ -15,6 +15,7 @@ from ..._base.errors import Refused
 from ..._base.products import HOLDFAST, KINDS, UNMANAGED_PLAYBOOKS, version_numbers
 from ..._base.symptoms import ADVISED
 from ..._cluster.models import Node
+from ..._cluster.raft.mixed_versions import is_too_old
 from ..._http.proxy import connect
 from .work import UNCHANGED, Host, leader_among
 
@@ -37,15 +38,12 @@ def check_libraries() -> None:
 def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
     """Return the name of the product to install. `servers` has each host's product and version, such as `Vault 2.0.1`.
 
-    Raises Refused if the products differ, or if a version is older than the leader's. OpenBao and Vault cannot read
-    data that a newer version wrote.
+    Raises Refused if the products differ, or if a version is older than the leader's.
     """
     leader = leader_among(nodes)
     for server in servers:
         kind, _blank, version = server.partition(" ")
-        if not version or leader is None or leader.product != kind:
-            continue
-        if version_numbers(leader.version) > version_numbers(version):
+        if leader and is_too_old(kind, version, leader):
             raise Refused(
                 f"holdfast_release is {kind} {version}, but the leader runs {leader.version}, which no older version "
                 f"can follow; {UNCHANGED}. Set it to a release of {leader.version} or later. To roll back, restore a "

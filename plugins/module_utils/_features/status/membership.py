@@ -115,6 +115,9 @@ def not_joined(evidence: Evidence, server: ServerFacts) -> Diagnosis | None:
         else:
             state = "is stopped and has no data"
         cause = f"{server.label} {state}"
+        if node.has_unshareable_storage:
+            cause += f", and has {node.storage_type} storage, not Raft"
+            return Diagnosis(server.name, cause, 'Give it storage "raft", restart it, and let it join', [])
         if has_leader and not node.initialized and server.report.has_data:
             cause += ", but has the Raft state of an earlier join"
             return Diagnosis(server.name, cause, REJOIN, remedies.join_afresh(evidence, server))

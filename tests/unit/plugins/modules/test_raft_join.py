@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 from __future__ import annotations
 
+import contextlib
 import pathlib
 import typing as t
 
@@ -625,3 +626,31 @@ def test_only_the_blocks_of_a_file_go_to_the_server(
     file.write_text(f"{CERT}# Zürich\n{KEY}".replace("\n", "\r\n"), encoding)
     run({**params, "leader_client_cert_file": str(file), "leader_client_key_file": str(file)})
     assert (joiner.joins[0]["leader_client_cert"], joiner.joins[0]["leader_client_key"]) == (CERT, KEY)
+
+
+@pytest.mark.parametrize("has_token", [True, False])
+@pytest.mark.parametrize(
+    ("version", "is_holdfast", "joins"), [("2.6.6", False, False), ("2.8.0", False, True), ("2.6.6", True, True)]
+)
+def test_only_holdfast_may_join_a_newer_leader(
+    lab: Lab, version: str, is_holdfast: bool, joins: bool, has_token: bool
+) -> None:
+    cluster = lab.cluster("a1", "a2")
+    new = lab.node("a3")
+    for node in lab.nodes.values():
+        node.version = version if node is new else "2.7.4"
+        node.holdfast = is_holdfast
+    options = lab.params(url=new.url, node_id="a3", leader_api_addr=lab.nodes["a2"].url, shares=cluster.shares)
+    with contextlib.nullcontext() if joins else pytest.raises(ModuleFailed, match="no older version can follow"):
+        run_module(raft_join.main, {**options, "token": cluster.token if has_token else None})
+    assert new.initialized is joins
+
+
+def test_a_server_without_raft_storage_is_refused(lab: Lab) -> None:
+    cluster = lab.cluster("a1")
+    new = lab.node("a2")
+    new.responses["sys/seal-status"] = (200, {**new.seal_status(), "storage_type": "pebbledb"})
+    options = lab.params(url=new.url, node_id="a2", leader_api_addr=lab.nodes["a1"].url, shares=cluster.shares)
+    with pytest.raises(ModuleFailed, match="pebbledb storage, not Raft"):
+        run_module(raft_join.main, options)
+    assert not new.joins

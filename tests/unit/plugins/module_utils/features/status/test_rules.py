@@ -511,6 +511,11 @@ CASES = {
         ["dead_member x", "not_joined n3"],
         ["shrink", "ansible localhost -m holdfast.raft.raft_join"],
     ),
+    "a new server without Raft": (
+        {"n3": {**EMPTY, "node": {**EMPTY["node"], "storage_type": "pebbledb"}, "member": None}},
+        ["not_joined n3"],
+        [],
+    ),
     "a new host": ({"hosts": list(URL), "n4": STOPPED}, ["not_joined n4"], ["build"]),
     "a removed host that is still listed": ({"hosts": list(URL), "n4": LOST}, ["not_joined n4"], []),
     "a dead member": ({"hosts": ["n1", "n2"], "n3": LOST}, ["dead_member n3"], ["shrink"]),
