@@ -68,6 +68,11 @@ options:
       - Do not set this option. In check mode, the collection uses it to pass in what earlier tasks would have done.
     type: dict
     version_added: 0.5.0
+  leaders_checked:
+    description: Private. A playbook has decided whether it may run while the cluster has two leaders.
+    type: bool
+    default: false
+    version_added: 0.12.0
   ca_path:
     description:
       - Directory of CA certificates (hashed as by C(openssl rehash)), used when O(ca_cert) is not set.

@@ -197,7 +197,7 @@ from ..module_utils._features.migrate.tables import PRODUCTS
 
 
 def run(module: AnsibleModule) -> dict[str, t.Any]:
-    with Reader(module_base.cluster_of(module).leader()) as reader:
+    with Reader(module_base.cluster_of(module, only_reports=True).leader()) as reader:
         params = module.params
         check = Check(
             reader,

@@ -317,6 +317,7 @@ import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..module_utils._base.address import is_same_url
 from ..module_utils._base.errors import KeyStoreError, RaftError
 from ..module_utils._base.masking import MaskingModule
 from ..module_utils._base.symptoms import UNREACHED
@@ -368,6 +369,8 @@ def _prepare(module: AnsibleModule, request: dict[str, object], settings: Settin
     """Build the join from the module's options."""
     params = module.params
     member_urls = _member_urls(module)
+    others = [url for url in dict.fromkeys([*member_urls, *params["watched"]]) if not is_same_url(url, params["url"])]
+    module_base.check_leaders(module, others, settings)
     cluster = None
     if member_urls and settings.token:
         cluster = Cluster(member_urls, settings)

@@ -105,7 +105,7 @@ def run(module: AnsibleModule) -> dict[str, object]:
     may_begin_rekey = not module.check_mode
     return {
         "changed": False,
-        **stored_keys.verify(module, module_base.cluster_of(module).leader, may_begin_rekey),
+        **stored_keys.verify(module, module_base.cluster_of(module, only_reports=True).leader, may_begin_rekey),
     }
 
 

@@ -37,7 +37,7 @@ from .._base.waiter import Waiter
 from .._http.client import RATE_LIMIT_TIMEOUT_S, Settings
 from .._http.failures import describe_origins
 from .._http.proxy.url import Proxy
-from . import forecasting, login
+from . import forecasting, login, split_brain
 from .client_variables import env, names, sources, timeout_fallback, verify_fallback
 from .seal import pgp
 from .seal.key_parser import (
@@ -120,6 +120,7 @@ def connection(many: bool = True) -> Spec:
         "use_proxy": {"type": "bool", "default": False},
         "decrypted_files": {"type": "dict", "no_log": True},
         "forecast": {"type": "dict"},
+        "leaders_checked": {"type": "bool", "default": False},
     }
 
 
@@ -354,12 +355,24 @@ def waiter_of(module: Caller) -> Waiter:
     return Waiter(module.params["wait_timeout"])
 
 
-def cluster_of(module: Caller) -> Cluster:
-    """Return the Cluster for the option `url`. Its first leader search allows time for an election."""
+def cluster_of(module: Caller, only_reports: bool = False) -> Cluster:
+    """Return the Cluster for the option `url`. Its first leader search allows time for an election.
+
+    Raise NothingChanged if it has two leaders, unless the module `only_reports`.
+    """
     election_timeout = 0.0
     if module.params.get("wait", True):
         election_timeout = min(ELECTION_TIMEOUT_S, module.params.get("wait_timeout", ELECTION_TIMEOUT_S))
-    return Cluster(module.params["url"], settings_of(module), election_timeout)
+    cluster = Cluster(module.params["url"], settings_of(module), election_timeout)
+    if not only_reports:
+        check_leaders(module, cluster.urls, cluster.settings)
+    return cluster
+
+
+def check_leaders(module: Caller, urls: t.Sequence[str], settings: Settings) -> None:
+    """Raise NothingChanged if the servers have two leaders. The playbooks decide that once, for their whole run."""
+    if not module.params.get("leaders_checked"):
+        split_brain.check_one_leader(urls, settings)
 
 
 def renew_token(cluster: Cluster) -> None:

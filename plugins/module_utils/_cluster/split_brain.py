@@ -10,10 +10,13 @@ import dataclasses
 import time
 import typing as t
 
+from .._base.address import have_common_url
+from .._base.errors import ApiError, NothingChanged, Unreachable
 from .._base.waiter import Waiter
-from .._http.client import Settings
+from .._http.client import Client, Settings
 from .models import Node
 from .session import POLL_INTERVAL_S, read_nodes
+from .workers import for_each, impatient
 
 STEP_DOWN_S = 4.0  # After an election, the last leader may need this long to notice it.
 
@@ -54,6 +57,33 @@ def after_election(nodes: list[Node], settings: Settings) -> list[Node]:
         current = dict(zip(urls, read_nodes(urls, uncached)))
         nodes = [current.get(node.url, node) for node in nodes]
     return nodes
+
+
+def check_one_leader(urls: t.Sequence[str], settings: Settings) -> None:
+    """Raise NothingChanged if several addresses lead to two leaders. A task would reach only one, maybe the old one."""
+    if len(urls) < 2:
+        return
+    anonymous = dataclasses.replace(impatient(settings), token=None)
+    if len(set(for_each(urls, lambda url: _named_leader(Client(url, anonymous)))) - {""}) < 2:
+        return
+    nodes = read_nodes(urls, anonymous)
+    named_urls = {node.leader_address for node in nodes if node.leader_address and not node.is_leader}
+    unlisted = [url for url in named_urls if not have_common_url([url], urls) and not settings.refuses(url)]
+    nodes += read_nodes(sorted(unlisted), anonymous)
+    if rivals := rival_leaders(after_election(nodes, anonymous)):
+        raise NothingChanged(
+            f"the cluster has two leaders: {describe_rivals(node.url for node in rivals)}. Stop the servers of the old "
+            "side, which the playbook status names. To work on one side, give only its leader's address"
+        )
+
+
+def _named_leader(client: Client) -> str:
+    """Return the cluster address of the leader that a server names, or "". API addresses may be a load balancer's."""
+    try:
+        status = client.get("sys/leader").body
+    except (ApiError, Unreachable):
+        return ""
+    return str(status.get("leader_cluster_address") or status.get("leader_address") or "")
 
 
 def still_lost(recorded: t.Iterable[str], leader: str, members: t.Iterable[str]) -> set[str]:

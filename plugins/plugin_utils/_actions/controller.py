@@ -112,7 +112,9 @@ def with_api_defaults(module: Target, arguments: t.Mapping[str, t.Any], api: t.M
     if module == "raft_snapshot":  # Its own options for keys belong to the snapshot.
         defaults.update({f"cluster_{name}": api[name] for name in SHARES if api.get(name)})
     options = {**defaults, **arguments}
-    return _shielded_from_the_shell(module, options, api[HOME_KEY]) if HOME_KEY in api else options
+    if HOME_KEY not in api:
+        return options
+    return {**_shielded_from_the_shell(module, options, api[HOME_KEY]), "leaders_checked": True}
 
 
 def _shielded_from_the_shell(module: Target, options: Values, home: str) -> Values:

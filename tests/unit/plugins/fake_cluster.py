@@ -684,6 +684,7 @@ def lead_alone(lab: Lab, name: str, once_unsealed: t.Sequence[str] = ()) -> None
 
     def leader() -> dict[str, t.Any]:
         leads = not any(lab.nodes[other].sealed for other in once_unsealed)
-        return {**status(), "is_self": leads, "leader_address": node.url}
+        addresses = {"leader_address": node.url, "leader_cluster_address": f"https://{node.address}"}
+        return {**status(), **addresses, "is_self": leads}
 
     node.leader = leader  # type: ignore[method-assign]

@@ -63,7 +63,8 @@ def test_a_denied_task_without_a_token_says_how_to_give_one(lab: Lab, name: str,
 
 
 def test_the_documentation_names_the_common_options() -> None:
-    common = set.intersection(*(set(spec_of(name)) for name in GROUP)) - {"decrypted_files", "forecast"}
+    common = set.intersection(*(set(spec_of(name)) for name in GROUP))
+    common -= {"decrypted_files", "forecast", "leaders_checked"}
     notes = yaml.safe_load(ModuleDocFragment.DOCUMENTATION)["notes"]
     [note] = [note for note in notes if "C(module_defaults)" in note]
     assert set(re.findall(r"O\((\w+)\)", note)) == common

@@ -8,7 +8,16 @@ import json
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.modules import raft_bootstrap, raft_join
+from ansible_collections.holdfast.raft.plugins.modules import (
+    raft_autopilot,
+    raft_bootstrap,
+    raft_info,
+    raft_join,
+    raft_peer,
+    raft_seal,
+    raft_snapshot,
+    raft_step_down,
+)
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import lead_alone
 
@@ -77,3 +86,54 @@ def test_a_listed_member_is_unsealed_beside_an_old_member(lab):
     options = lab.params(url=urls[2], node_id="n3", leader_api_addr=urls[0], watched=urls, shares=cluster.shares)
     run_module(raft_join.main, {**options, "token": cluster.token})
     assert not lab.nodes["n3"].sealed
+
+
+@pytest.fixture
+def split(lab):
+    """Provide a cluster in which n2 leads too, with n3 as its follower."""
+    found = lab.cluster("n1", "n2", "n3")
+    lead_alone(lab, "n2")
+    follower = lab.nodes["n3"]
+    follower.responses["sys/leader"] = (200, {**lab.nodes["n2"].leader(), "is_self": False})
+    return found
+
+
+@pytest.mark.parametrize("listed", [["n2", "n3", "n1"], ["n3", "n1"]], ids=["both leaders", "a follower"])
+@pytest.mark.parametrize(
+    ("module", "options"),
+    [
+        (raft_snapshot, {"path": "nightly.snap"}),
+        (raft_peer, {"node_id": "n3", "state": "absent"}),
+        (raft_autopilot, {"min_quorum": 3}),
+        (raft_step_down, {"node_ids": ["n1"]}),
+    ],
+)
+def test_a_task_chooses_none_of_two_leaders(lab, split, tmp_path, monkeypatch, module, options, listed):
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(ModuleFailed, match="has two leaders"):
+        run_module(module.main, lab.params(split, url=[lab.nodes[name].url for name in listed], **options))
+    assert split.authorized == []
+    assert not (tmp_path / "nightly.snap").exists()
+
+
+def test_no_server_joins_one_of_two_leaders(lab, split):
+    urls = [node.url for node in lab.nodes.values()]
+    new = lab.node("n4")
+    options = lab.params(url=new.url, node_id="n4", leader_api_addr=urls[1], watched=urls, shares=split.shares)
+    with pytest.raises(ModuleFailed, match="has two leaders"):
+        run_module(raft_join.main, options)
+    assert not new.joins
+
+
+@pytest.mark.parametrize("way", ["one address", "a playbook's task"])
+def test_one_of_two_leaders_can_still_be_saved(lab, split, tmp_path, way):
+    options = {"url": [lab.nodes["n1"].url]} if way == "one address" else {"leaders_checked": True}
+    run_module(raft_snapshot.main, lab.params(split, path=str(tmp_path / "one.snap"), **options))
+    assert (tmp_path / "one.snap").exists()
+
+
+def test_two_leaders_are_reported_and_can_be_sealed(lab, split):
+    nodes = run_module(raft_info.main, lab.params(split))["nodes"]
+    assert [node["is_leader"] for node in nodes] == [True, True, False]
+    run_module(raft_seal.main, lab.params(split))
+    assert lab.nodes["n1"].sealed

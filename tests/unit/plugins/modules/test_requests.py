@@ -14,6 +14,8 @@ from ansible_collections.holdfast.raft.plugins.modules import raft_autopilot, ra
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab, Member
 
+ONE_LEADER = 5  # A task asks each of its addresses once for the leader, to find a second one.
+
 
 @pytest.fixture
 def cluster(lab: Lab) -> FakeCluster:
@@ -52,19 +54,20 @@ def joining(lab: Lab, cluster: FakeCluster) -> dict[str, t.Any]:
 
 def test_request_count_without_changes(lab: Lab, cluster: FakeCluster) -> None:
     requests, result = counted(lab, raft_peer.main, lab.params(cluster, node_ids=["n1", "n2"]))
-    assert (result["changed"], requests) == (False, 4)
+    assert (result["changed"], requests) == (False, ONE_LEADER + 4)
 
 
 def test_request_count_for_removing_one_server(lab: Lab, cluster: FakeCluster) -> None:
     requests, result = counted(lab, raft_peer.main, lab.params(cluster, node_ids=["n4"], state="absent"))
     assert result["steps"] == ["remove n4"]
-    assert requests == 18  # Six check that every voter receives the log, and four ask the followers for their status.
+    # Six check that every voter receives the log, and four ask the followers for their status.
+    assert requests == ONE_LEADER + 18
 
 
 def test_request_count_for_removing_two_servers_including_the_leader(lab: Lab, cluster: FakeCluster) -> None:
     requests, result = counted(lab, raft_peer.main, lab.params(cluster, node_ids=["n1", "n4"], state="absent"))
     assert result["steps"] == ["remove n4", "transfer n1", "remove n1"]
-    assert requests <= 36  # Before each step, every follower is asked for its status.
+    assert requests <= ONE_LEADER + 36  # Before each step, every follower is asked for its status.
 
 
 def test_request_counts_for_a_join_and_its_repetition(lab: Lab, cluster: FakeCluster) -> None:
@@ -72,7 +75,7 @@ def test_request_counts_for_a_join_and_its_repetition(lab: Lab, cluster: FakeClu
     cluster.members.pop("n5")
     requests, result = counted(lab, raft_join.main, joining(lab, cluster))
     assert (result["changed"], result["state"]["role"]) == (True, "voter")
-    assert requests <= 24
+    assert requests <= 25  # One reads the leader's version.
     requests, result = counted(lab, raft_join.main, joining(lab, cluster))
     assert (result["changed"], result["state"]["role"]) == (False, "voter")
     assert requests <= 8
