@@ -6,15 +6,6 @@
   gather_facts: false
   any_errors_fatal: true
   vars_files: [vars/cluster.yml]
-  pre_tasks:
-    - name: Refuse to give running servers a new CA
-      ansible.builtin.wait_for:
-        port: "{{ holdfast_node_api_addr | urlsplit('port') }}"
-        state: stopped
-        timeout: 2
-        msg: A server is running, but this controller lacks its CA. Restore {{ holdfast_home }} first.
-      check_mode: false
-      when: holdfast_api.ca_cert | expanduser is not file
   roles:
     - holdfast.raft.holdfast_pki
     - holdfast.raft.holdfast_node

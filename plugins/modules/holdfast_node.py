@@ -664,7 +664,7 @@ from ..module_utils._host.configuration import rejection
 from ..module_utils._host.installation.install_holdfast import NoPython
 from ..module_utils._host.installation.system import check_system
 from ..module_utils._host.network import rules
-from ..module_utils._host.node import identity, options, tls_files, uninstall
+from ..module_utils._host.node import identity, losses, options, tls_files, uninstall
 from ..module_utils._host.node.instance import Instance
 from ..module_utils._host.node.lifecycle import Node
 from ..module_utils._host.node.plugin_files import PluginsNeeded
@@ -680,6 +680,12 @@ def read_identity(directory: str) -> identity.Stored:
         if log := DataDirectory(directory).log():
             return identity.Stored(log.node_id, {peer.node_id: peer.address for peer in log.members})
     return identity.Stored("", {})
+
+
+def _check_address(instance: Instance) -> None:
+    directory = DataDirectory(instance.paths.data)
+    if not directory.has_peers():  # That file of a recovery replaces the stored addresses.
+        losses.check_address(instance, read_identity(instance.paths.data).addresses, bool(directory.lost_members()))
 
 
 def run(module: AnsibleModule) -> Inspection:
@@ -711,6 +717,8 @@ def run(module: AnsibleModule) -> Inspection:
         if not controller_inputs.get("playbook_checks_id"):
             waits = state != "planned" and not restarts and instance.service.running() is not None
             identity.check(instance, read_identity, waits)
+        if losses.leaves_address(instance):
+            _check_address(instance)
         instance.plugins.require(needs_content=not instance.changes.dry or "mounts" in controller_inputs)
         if "mounts" in controller_inputs:
             check_new_version(node, controller_inputs["mounts"])

@@ -48,3 +48,19 @@ def test_the_role_shows_and_publishes_a_pending_change(cluster: LocalCluster) ->
     output = play(cluster, *change, "-e", "holdfast_node_restart=true")
     assert "keeps its old configuration" not in output
     assert "pending: false" in output
+
+
+def test_a_controller_without_the_ca_locks_no_client_out(cluster: LocalCluster, tmp_path: pathlib.Path) -> None:
+    other_home = json.dumps({"home": str(tmp_path)})
+    assert "lacks the CA file" in play(cluster, "--tags", "install", "--check", "-e", other_home)
+    play(cluster, "--tags", "install", "-e", other_home, fails=True)
+    assert cluster.get("sys/seal-status")["initialized"]
+
+
+def test_a_missing_variable_leaves_the_audit_device(cluster: LocalCluster) -> None:
+    devices = json.dumps({"holdfast_audit": [{"type": "file", "options": {"file_path": "stdout"}}]})
+    play(cluster, "-e", devices, "-e", "holdfast_node_restart=true")
+    play(cluster, "-e", "holdfast_node_restart=true", fails=True)
+    assert list(cluster.get("sys/audit")["data"]) == ["file/"]
+    play(cluster, "-e", '{"holdfast_audit": []}', "-e", "holdfast_node_restart=true")
+    assert not cluster.get("sys/audit")["data"]

@@ -375,10 +375,13 @@ def task_tables(rows: t.Mapping[str, str]) -> str:
 def overrides(playbooks: t.Sequence[t.Any]) -> str:
     """Render the section with the checks that holdfast_override can name."""
     table = importlib.import_module("ansible_collections.holdfast.raft.plugins.module_utils._base.overrides")
+    losses = importlib.import_module("ansible_collections.holdfast.raft.plugins.module_utils._host.node.losses")
     rows = []
     for check in table.CHECKS.values():
-        names = ", ".join(playbook.name for playbook in playbooks if check in playbook.overrides)
-        rows.append(f"| `{check.name}` | {names} | {check.allows} |")
+        names = [playbook.name for playbook in playbooks if check in playbook.overrides]
+        if check in losses.CHECKS:
+            names.append("the role holdfast_node")
+        rows.append(f"| `{check.name}` | {', '.join(names)} | {check.allows} |")
     return OVERRIDES + "\n".join(rows)
 
 

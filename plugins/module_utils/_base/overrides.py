@@ -47,6 +47,7 @@ DIFFERENCES = Check("version_differences", "start a version in which a policy or
 POSSIBLE_DIFFERENCES = Check(
     "possible_differences", "start a version with differences that matter only if clients send certain requests"
 )
+OLDER_VERSION = Check("older_version", "start an older OpenBao or Vault than a server has run")
 ROLLBACK_SNAPSHOT = Check("rollback_snapshot", "change the version without saving a snapshot first")
 DAMAGED_FILES = Check("damaged_files", "restart the only server with the data, although its files may be damaged")
 TAKEOVER = Check("takeover", "move the leadership although a possible successor would fail its clients")
@@ -54,10 +55,14 @@ TAKEOVER = Check("takeover", "move the leadership although a possible successor 
 CLOSED_PORTS = Check("closed_ports", "add a server although a port between two hosts is closed")
 UNHEALTHY_VOTERS = Check("unhealthy_voters", "remove a server although the healthy voters are then no quorum")
 FENCING = Check("fencing", "recover a quorum although the lost servers could reach the recovered ones")
+CLUSTER_ADDRESS = Check(
+    "cluster_address", "give a member of OpenBao or Vault another cluster address than its data has"
+)
 STATUS_PROBLEMS = Check("status_problems", "adopt servers for which the playbook status reports a problem")
 # Certificates and keys
 YOUNG_CERTIFICATES = Check("young_certificates", "replace certificates that are less than a day old")
 OLDER_CERTIFICATES = Check("older_certificates", "replace a certificate of your own CA with an older one")
+OTHER_CA = Check("other_ca", "give a server a certificate from a CA that its clients do not have")
 CONTROLLER_CLOCK = Check("controller_clock", "install certificates that are not valid by the servers' clocks")
 RUNNING_REKEY = Check("running_rekey", "cancel a rekey that someone else has begun")
 # Snapshots

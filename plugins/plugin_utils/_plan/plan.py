@@ -47,6 +47,7 @@ class Plan(t.TypedDict, total=False):
     playbook: str  # the name of the playbook that has made it
     builds: bool  # The playbook runs the plays of build.yml.
     policies: list[str]  # those that the playbook's token needs
+    judged_losses: list[str]  # the losses that holdfast_node need not refuse
     overridable: list[str]  # the names of the playbook's own checks
     name: str  # the cluster's name
     group: str  # the cluster's inventory group

@@ -85,6 +85,8 @@ class Playbook(t.Generic[InputsT]):
     includes: tuple[Playbook[InputsT], ...] = ()
     # Its own checks that holdfast_override can name. It also has those of the playbooks that it includes.
     overrides: tuple[Check, ...] = ()
+    # The losses that holdfast_node need not refuse, because the plan judges them or the playbook cannot cause them.
+    judged_losses: tuple[str, ...] = ()
     # The checks before any server is contacted. Each returns an error message, or an empty string.
     rules: tuple[t.Callable[[InputsT], str], ...] = ()
     # If it needs every host of the group, the error for a --limit that leaves out `{hosts}` of the `{cluster}`.
@@ -135,6 +137,14 @@ class Playbook(t.Generic[InputsT]):
     def issues_certificates(self) -> bool:
         """Return whether the playbook creates the certificates that are missing, as build does."""
         return self.builds or any(included.builds for included in self.includes)
+
+    @property
+    def all_judged_losses(self) -> list[str]:
+        """Return the `judged_losses` of the playbook, and of those whose plays it shares."""
+        names = set(self.judged_losses)
+        for included in self.includes:
+            names.update(included.all_judged_losses)
+        return sorted(names)
 
     @functools.cached_property
     def all_variables(self) -> frozenset[str]:

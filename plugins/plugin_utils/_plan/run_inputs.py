@@ -365,6 +365,7 @@ class RunInputs:
             "builds": self.playbook.builds,
             "policies": list(self.playbook.policies),
             "overridable": [check.name for check in self.playbook.overrides],
+            "judged_losses": self.playbook.all_judged_losses,
             "name": self.name,
             "group": self.group,
             "home": self.paths.home,

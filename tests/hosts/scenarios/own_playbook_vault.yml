@@ -40,8 +40,7 @@ steps:
     prints: "is healthy, failure tolerance: 1"
   - play: cluster.yml
     variables: {holdfast_home: ~/another-clone}
-    fails: this controller lacks its CA
-    changed: 0
+    fails: (?s)has another CA than this controller.*vault3 . ok=\d+ changed=0 .*vault4 . ok=\d+ changed=0
   - reboot: [vault2, vault3, vault4]
   - play: cluster.yml
     unsealed: true

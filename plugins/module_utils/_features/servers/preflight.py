@@ -128,6 +128,7 @@ class PlannedRun:
         if not self.request.installs:
             return
         product = installation.kind_to_install(self.request.servers, self.nodes.values())
+        installation.check_without_leader(self.request, self.nodes.values())
         other_programs = find_other_programs(self.urls, self.settings, self.nodes, product)
         installation.check_servers(self.hosts, other_programs, product)
 

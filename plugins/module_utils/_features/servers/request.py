@@ -21,6 +21,7 @@ class HostFacts(t.TypedDict):
     running: bool
     state: bool  # Its data directory holds Raft state.
     restart: bool  # It runs an older configuration or version than the inventory has.
+    installation: str  # what it runs or has last run, such as openbao-2.7.4
     new_defaults: bool  # Its restart would apply only new defaults, and stays pending if the run cannot unseal it.
     ca: str  # the CA on the host, as PEM
     certificate: str  # the certificate on the host, as PEM

@@ -19,6 +19,7 @@ from ..changes import forget
 from ..configuration import config
 from ..pki.served import certificate_digest, served
 from ..pki.verification import Certificate
+from . import losses
 from .instance import Instance
 
 RELOAD_TIMEOUT_S = 30
@@ -32,6 +33,7 @@ def renew(instance: Instance) -> Inspection:
     inspection = instance.inspect()
     if not inspection["certificate"]:
         raise Refused(f"there is no {instance.paths.certificate} to renew. Install the server first")
+    losses.check_certificates(instance, inspection)
     host = host_of(inspection["api_addr"])
     if covers(lost_names(instance), host) and not covers(_new_certificate(instance).valid_names(_ca(instance)), host):
         raise Refused(

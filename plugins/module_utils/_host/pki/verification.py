@@ -14,8 +14,8 @@ from ..._base.address import covers
 from ..._http.tls import load_cas, unnamed_file, verifying_context
 
 
-def shake_hands(server: ssl.SSLContext, ca_file: str) -> list[str]:
-    """Let a client that trusts `ca_file` verify the server's certificate in memory, and return its host names."""
+def shake_hands(server: ssl.SSLContext, ca_file: str) -> dict[str, t.Any]:
+    """Let a client that trusts `ca_file` verify the server's certificate in memory, and return its fields."""
     client = verifying_context()
     client.check_hostname = False
     load_cas(client, ca_file)
@@ -26,8 +26,17 @@ def shake_hands(server: ssl.SSLContext, ca_file: str) -> list[str]:
     for end in (client_end, server_end) * 3:
         with contextlib.suppress(ssl.SSLWantReadError):
             end.do_handshake()
-    fields: dict[str, t.Any] = client_end.getpeercert() or {}
-    return [name.strip() for kind, name in fields.get("subjectAltName", ()) if kind in ("DNS", "IP Address")]
+    return client_end.getpeercert() or {}
+
+
+def last_expiry(ca: str) -> float:
+    """Return the Unix time at which the last CA in this PEM expires, or 0 if it has none."""
+    context = verifying_context()
+    try:
+        context.load_verify_locations(cadata=ca)
+    except ssl.SSLError:
+        return 0
+    return max((ssl.cert_time_to_seconds(str(fields["notAfter"])) for fields in context.get_ca_certs()), default=0)
 
 
 class Certificate(t.NamedTuple):
@@ -38,6 +47,15 @@ class Certificate(t.NamedTuple):
 
     def valid_names(self, ca: str) -> list[str]:
         """Return the names for which a client that trusts `ca` accepts it now. Without `ca`, any issuer will do."""
+        names = self._verified_fields(ca).get("subjectAltName", ())
+        return [name.strip() for kind, name in names if kind in ("DNS", "IP Address")]
+
+    def start(self) -> float:
+        """Return the Unix time from which it is valid, or 0 if it is not valid now."""
+        fields = self._verified_fields("")
+        return ssl.cert_time_to_seconds(fields["notBefore"]) if fields else 0
+
+    def _verified_fields(self, ca: str) -> dict[str, t.Any]:
         server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         try:
             with unnamed_file(self.chain) as chain_file, unnamed_file(self.key) as key_file:
@@ -45,7 +63,7 @@ class Certificate(t.NamedTuple):
             with unnamed_file(ca or self.chain) as ca_file:
                 return shake_hands(server, ca_file)
         except ssl.SSLError:
-            return []
+            return {}
 
     def lost_names(self, replacement: Certificate, ca: str) -> list[str]:
         """Return the names that are valid now, and would not be with `replacement`."""

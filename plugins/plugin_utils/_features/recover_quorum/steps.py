@@ -256,7 +256,6 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
     work["fencing"], work["fence_choices"] = fence.hosts_to_fence(inputs, hosts, decision, addresses, work["pruning"])
     auto_unseals = _report(inputs, decision.survivor.name)["auto_unseal"]
     starting = [host for host in hosts if host.installed and not host.lost]
-    build.check_audit_is_kept(inputs, [host.name for host in starting])
     preflight_hosts = []
     for host in sorted(starting, key=lambda host: host.name in _former_members(decision)):  # The old side may lead too.
         entry = preflight_host(inputs.members[host.name], inputs.hostvars[host.name], present=True)

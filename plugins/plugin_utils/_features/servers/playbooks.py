@@ -53,11 +53,19 @@ RESTART_CHECKS = (
     overrides.MOUNT_TYPES,
     overrides.DIFFERENCES,
     overrides.POSSIBLE_DIFFERENCES,
+    overrides.OLDER_VERSION,
     overrides.ROLLBACK_SNAPSHOT,
     overrides.DAMAGED_FILES,
     overrides.OLDER_CERTIFICATES,
     overrides.CONTROLLER_CLOCK,
     overrides.TAKEOVER,
+)
+# The plans compare these with the facts of all hosts and of the leader, and so can accept what one host could not.
+JUDGED_LOSSES = (
+    overrides.OTHER_CA.name,
+    overrides.OLDER_CERTIFICATES.name,
+    overrides.OLDER_VERSION.name,
+    overrides.CLUSTER_ADDRESS.name,
 )
 ZONE_RULES = (zones.check_zones, zones.check_active_zone)
 SERVER_RULES = (
@@ -73,6 +81,7 @@ BUILD = Playbook[RunInputs](
     "build",
     variables=(*BUILD_VARIABLES, *CONFIG_VARIABLES, "holdfast_remove"),
     overrides=(*RESTART_CHECKS, overrides.CLOSED_PORTS),
+    judged_losses=JUDGED_LOSSES,
     rules=(*BUILD_RULES, check_config, validation.check_token_password),
     policies=("members",),
     steps={
@@ -116,6 +125,7 @@ ROLLING_RESTART = Playbook[RunInputs](
         "holdfast_after_host",
     ),
     overrides=RESTART_CHECKS,
+    judged_losses=JUDGED_LOSSES,
     rules=(
         validation.check_in_service,
         validation.check_service_is_known,

@@ -163,3 +163,22 @@ def test_a_data_format_that_cannot_be_read(build, status, error):
     build.options = OVERRIDES
     with failing(error):
         assert "old_format" not in build.run()
+
+
+@pytest.mark.parametrize(
+    ("installed", "override", "is_refused"),
+    [
+        (["2.7.4", "2.7.4", "2.7.4"], [], True),
+        (["2.7.4", "2.7.4", "2.7.4"], ["older_version"], False),
+        (["2.6.6", "2.7.4", "2.7.4"], [], False),  # The upgrade has not reached the leader.
+        (["2.6.6", "2.6.6", "2.6.6"], [], False),
+    ],
+)
+@pytest.mark.parametrize("recovery", [False, True])
+def test_stopped_servers_get_no_older_version(build, installed, override, is_refused, recovery):
+    for (node_id, host), version in zip(build.hosts.items(), installed, strict=True):
+        build.lab.nodes[node_id].stop()
+        host.update(running=False, installation=f"openbao-{version}")
+    build.options = {"servers": ["OpenBao 2.6.6"], "override": override, "recovery": recovery}
+    with failing("the servers have run 2.7.4" if is_refused else ""):
+        build.run()

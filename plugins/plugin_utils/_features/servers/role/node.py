@@ -29,6 +29,7 @@ from .....module_utils._features.status.reading import read_statuses
 from .....module_utils._host.configuration import rendering
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from .....module_utils._host.installation.release import Release
+from .....module_utils._host.node import losses
 from .....module_utils._host.node.request import check_log_days
 from .....module_utils._host.pki.chain import Period
 from ...._actions import forecast
@@ -42,7 +43,7 @@ from ...._plan.inventory.extra_vars import cut_value_errors, refusal
 from ...._plan.inventory.hosts import api_address
 from ...._plan.inventory.local import HostsWithLocalDefaults, port_variable
 from ...._plan.inventory.overrides import overridden_checks, override_error
-from ...._plan.inventory.templates import check_templates
+from ...._plan.inventory.templates import check_templates, role_defaults
 from ...._plan.inventory.unknown import foreign_variable_warnings, host_errors, of_all_hosts
 from ...._plan.inventory.values import RunVariables
 from ...._plan.modules import ANONYMOUS
@@ -52,6 +53,7 @@ from ..playbooks import BUILD
 from .node_options import validate
 from .node_package import HostPackage
 from .node_secrets import certificate_period, check_certificate, read_pem, seal_with_keys
+from .role_options import ROLE_TASK
 from .validation import scheme_error
 
 T = t.TypeVar("T")
@@ -214,6 +216,8 @@ class NodeTask:
         plugins = managed_plugins.parse(options["plugins"])
         controller_inputs["plugins"] = [list(plugin._replace(src="")) for plugin in plugins]
         controller_inputs["keeps_versions"] = self._keeps_versions
+        controller_inputs["accepts"] = self._accepted_losses(arguments)
+        controller_inputs["overrides"] = overridden_checks(self._run_variables())
         self._check_scheme(options, controller_inputs["tls"])
         arguments.update(
             service_environment=options["service_environment"],
@@ -264,6 +268,15 @@ class NodeTask:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest}
+
+    def _accepted_losses(self, arguments: Values) -> list[str]:
+        """Return the losses that the playbook's plan judges itself, and that of audit devices if they are given."""
+        if ROLE_TASK in self.task_vars:
+            is_default = self.task_vars.get("holdfast_node_audit") == role_defaults()["holdfast_node_audit"]
+            names_devices = not is_default or self._variable("holdfast_audit") not in (None, "")
+        else:
+            names_devices = arguments.get("audit") is not None
+        return [*self._plan.get("judged_losses", ()), *([losses.AUDIT] if names_devices else [])]
 
     def _provide_plugins(
         self, plugins: list[managed_plugins.Plugin], result: Values, cache: str, inputs: Values, needs_content: bool

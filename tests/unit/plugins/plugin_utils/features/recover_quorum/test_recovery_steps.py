@@ -10,7 +10,7 @@ import contextlib
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import NothingChanged, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import OVERRIDES
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import Servers, run_inputs, step
 
@@ -501,15 +501,3 @@ def test_only_the_returning_members_get_roles():
     assert run.plan(n1={"is_leader": True})["emptied"] == ["n3"]
     joins = run.verify(voters("n1", "n2", "n3", "added-since"))
     assert (joins["voters"], joins["non_voters"]) == (["n3"], ["n4"])
-
-
-@pytest.mark.parametrize("audit", [None, [], [{"type": "file", "options": {"file_path": "stdout"}}]])
-def test_a_missing_variable_removes_no_audit_device(audit):
-    recovery = Recovery()
-    seen = {"has_data": True, "audit_blocks": {"configured": ["file/"], "added": []}}
-    recovery.hosts["n2"].update(_holdfast_node_seen=seen, holdfast_audit=audit)
-    if audit is None:
-        with pytest.raises(NothingChanged):
-            recovery.plan()
-    else:
-        assert "n2" in recovery.plan()["stopping"]

@@ -22,6 +22,8 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.ro
     node_package,
     node_secrets,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role.role_options import ROLE_TASK
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.templates import role_defaults
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_playbook
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 from ansible_collections.holdfast.raft.tests.unit.plugins.step_functions import named, nodes_of
@@ -305,3 +307,37 @@ def test_a_users_play_asks_the_other_servers_for_the_time(tmp_path, other_offset
     else:
         with pytest.raises(RaftError, match="holdfast_override=controller_clock"):
             run(task, **options)
+
+
+def accepted_losses(arguments, **variables):
+    task = new_task(**variables)
+    run(task, **arguments)
+    return task.host.execute.call_args.args[0]["_given"]["accepts"]
+
+
+ROLE = {ROLE_TASK: True, "holdfast_node_audit": role_defaults()["holdfast_node_audit"]}
+
+
+@pytest.mark.parametrize(
+    ("arguments", "variables", "expected"),
+    [
+        ({"audit": "[]"}, ROLE, []),
+        ({"audit": "[]"}, {**ROLE, "holdfast_audit": None}, []),
+        ({"audit": "[]"}, {**ROLE, "holdfast_audit": ""}, []),
+        ({"audit": "[]"}, {**ROLE, "holdfast_audit": []}, ["audit"]),
+        ({"audit": "[]"}, {**ROLE, "holdfast_node_audit": []}, ["audit"]),
+        ({}, {"holdfast_audit": []}, []),  # The module does not read that variable.
+        ({"audit": "[]"}, {}, ["audit"]),
+        ({}, {"holdfast_plan": {"judged_losses": ["other_ca"]}}, []),  # An imported playbook has left its plan.
+    ],
+)
+def test_a_users_play_accepts_only_the_loss_of_audit_devices_that_it_has_emptied(arguments, variables, expected):
+    assert accepted_losses(arguments, **variables) == expected
+
+
+@pytest.mark.parametrize("playbook", ["build", "grow", "upgrade", "rolling_restart", "recover_quorum", "rekey"])
+def test_no_playbook_accepts_the_loss_of_audit_devices_for_a_missing_variable(playbook):
+    plan = {"playbook": playbook, "judged_losses": find_playbook(playbook).all_judged_losses}
+    variables = {**ROLE, "_hf_member": {}, "holdfast_plan": plan}
+    assert "audit" not in accepted_losses({"state": "planned"}, **variables)
+    assert "audit" in accepted_losses({"state": "planned"}, **variables, holdfast_audit=[])
