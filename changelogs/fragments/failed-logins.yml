@@ -3,6 +3,7 @@ bugfixes:
   - >-
     playbooks and modules - the error of a token command names ``holdfast_token_command`` and its script, and quotes
     its error output with credentials masked. A command that prints ``null`` or no token has failed.
+  - the file ``env`` - a token command that fails or prints ``null`` no longer replaces the shell's token.
 breaking_changes:
   - >-
     status, raft_info - a token command that fails is the finding ``login_failed``, beside those that need no token.

@@ -71,6 +71,8 @@ match = re.search(r"\"(?:root|client)_token\"\s*:\s*\"([^\"]*)", text)
 match = match or re.search(r"(?i)(?:root|bao|vault)[ _]token *[:=][ \t\xa0\"\x27]*([^\s\"\x27]+)", text)
 match = match or re.fullmatch(r"([^\n{]+)", text)
 print(match[1] if match else "")"""
+# jq prints null after a failed login. That must not replace a token which the operator has set.
+ONLY_A_TOKEN = 'grep -vx -e "" -e null || { echo "No token was set, because the command gave none." >&2; false; }'
 
 
 def render(home: str, api: t.Mapping[str, t.Any], program: str) -> str:
@@ -145,7 +147,7 @@ def _token_command(home: str, api: t.Mapping[str, t.Any]) -> str:
     reader = f"python3 -c '{READ_TOKEN}'"
     if api["token_command"]:
         words = " ".join(_word(home, argument) for argument in api["token_command"])
-        return f"{words} read | {reader}"
+        return f'_holdfast_output=$({words} read) && printf %s "$_holdfast_output" | {reader} | {ONLY_A_TOKEN}'
     if api["token_file"]:
         file = _word(home, api["token_file"])
         return f"{reader} {file} < {file}"

@@ -251,6 +251,14 @@ def test_a_playbook_with_a_ca_file_verifies_whatever_the_shell_says(ca_cert, arg
     assert with_api_defaults("raft_unseal", arguments, api).get("validate_certs") is expected
 
 
+@pytest.mark.parametrize("script", ["exit 1", "echo denied; exit 1", "echo null", "true"])
+def test_a_shell_file_keeps_the_operators_token_if_the_login_fails(tmp_path, script):
+    (tmp_path / "env").write_text(shell_file.render(str(tmp_path), {**API, "token_command": ["sh", "-c", script]}, ""))
+    environment = sourced(tmp_path, "export BAO_TOKEN=s.emergency; . ./env")
+    assert environment["BAO_TOKEN"] == "s.emergency"
+    assert "VAULT_TOKEN" not in environment
+
+
 def test_a_shell_file_leaves_no_tls_setting_of_another_cluster(tmp_path):
     (tmp_path / "env").write_text(shell_file.render(str(tmp_path), {**API, "ca_cert": "", "token_file": ""}, ""))
     environment = sourced(tmp_path, "export BAO_CACERT=/other.pem VAULT_TLS_SERVER_NAME=other; . ./env")
