@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import pathlib
 import typing as t
 
@@ -10,8 +11,8 @@ import pytest
 from framework.products import PRODUCTS
 from framework.single_server import SingleServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import LoginFailed
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import login
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import KeyStoreError, LoginFailed
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import login, token_command
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 
 
@@ -71,3 +72,23 @@ def test_the_command_runs_again_only_when_its_token_is_of_no_use(
     with pytest.raises(LoginFailed, match="no leader"):
         read()
     assert count_calls() == 1
+
+
+@pytest.mark.parametrize("program", PRODUCTS)
+def test_a_key_store_without_a_root_token_is_no_failed_login(
+    program: str, tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(login, "CALLS", login.Calls())
+    login.CALLS.open()
+    store = tmp_path / "store"
+    store.write_text('{"keys": ["aa"]}')
+    command = ["sh", "-c", f"cat {store}"]
+    monkeypatch.setenv(token_command.KEY_STORE, json.dumps(command))
+    with SingleServer(program, tmp_path) as server:
+        settings = Settings(user_urls=(server.url,))
+        assert login.log_in(command, settings, needs_token=False, timeout=0) == settings
+        with pytest.raises(KeyStoreError, match="holdfast_shares_command"):
+            login.log_in(command, settings, needs_token=True, timeout=0)
+
+        store.write_text('{"keys": ["aa"], "root_token": "s.stored"}')
+        assert login.log_in(command, settings, needs_token=True, timeout=0).token == "s.stored"

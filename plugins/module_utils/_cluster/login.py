@@ -15,8 +15,9 @@ import dataclasses
 import time
 import typing as t
 
-from .._base.errors import ApiError, LoginFailed, Unreachable
+from .._base.errors import ApiError, KeyStoreError, LoginFailed, Unreachable
 from .._base.memory_file import SharedLog
+from .._base.symptoms import NO_VALID_TOKEN
 from .._base.waiter import Waiter
 from .._http.client import Client, Settings
 from . import token, token_command
@@ -28,7 +29,7 @@ PAUSES_AFTER_ELECTION_S = (2.0, 10.0)
 
 
 class Call(t.NamedTuple):
-    """A call of a token command for the cluster at `urls`. It has either a `token` or an `error`."""
+    """A call of a token command for the cluster at `urls`. Only a key store may give neither `token` nor `error`."""
 
     command: list[str]
     urls: list[str]
@@ -64,7 +65,7 @@ CALLS = Calls()
 def log_in(command: list[str], settings: Settings, needs_token: bool, timeout: float) -> Settings:
     """Return `settings` with the command's token or, if it fails beside a leader, with `login_error`.
 
-    With `needs_token`, wait up to `timeout` seconds for a leader, and raise LoginFailed if there is no token then.
+    With `needs_token`, wait up to `timeout` seconds for a leader, and raise KeyStoreError if there is no token then.
     """
     call = _current_call(command, settings, needs_token, timeout)
     if needs_token and not call.had_leader:
@@ -72,6 +73,13 @@ def log_in(command: list[str], settings: Settings, needs_token: bool, timeout: f
         raise LoginFailed(call.error, advice)
     if needs_token and call.error:
         raise LoginFailed(call.error)
+    if needs_token and not call.token:
+        raise KeyStoreError(
+            f"{token_command.describe(command)} has no root token. Give a token in BAO_TOKEN, or with "
+            "holdfast_token_file or holdfast_token_command",
+            NO_VALID_TOKEN,
+            missing="token",
+        )
     return dataclasses.replace(settings, token=call.token or None, login_error=call.error if call.had_leader else "")
 
 
@@ -84,7 +92,7 @@ def _current_call(command: list[str], settings: Settings, needs_token: bool, tim
         return call
     for pause in PAUSES_AFTER_ELECTION_S:
         call = _call(command, settings)
-        if call.token:
+        if not call.error:
             return call
         time.sleep(pause)
     return _call(command, settings)
@@ -96,7 +104,8 @@ def _call(command: list[str], settings: Settings) -> Call:
         call = Call(command, urls, token=token_command.read(command))
     except LoginFailed as exc:
         call = Call(command, urls, error=exc.reason, had_leader=_find_leader(settings) is not None)
-    CALLS.add(call)
+    if call.token or call.error:  # The run may yet fill an empty key store.
+        CALLS.add(call)
     return call
 
 

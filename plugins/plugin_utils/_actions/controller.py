@@ -8,12 +8,13 @@ from __future__ import annotations
 
 import abc
 import contextlib
+import json
 import os
 import re
 import sys
 import typing as t
 
-from ansible.errors import AnsibleUndefinedVariable
+from ansible.errors import AnsibleError, AnsibleUndefinedVariable
 from ansible.module_utils.common.warnings import warn
 from ansible.module_utils.parsing.convert_bool import boolean
 from ansible.plugins.action import ActionBase
@@ -23,7 +24,7 @@ from ...module_utils._base.address import have_common_url
 from ...module_utils._base.connections import PortState
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.masking import ON_CONTROLLER
-from ...module_utils._cluster import client_variables
+from ...module_utils._cluster import client_variables, token_command
 from ...module_utils._cluster.seal.key_sources import COMMAND_DIRECTORY
 from .._ansible import internals
 from .._ansible.forked import fork_modules
@@ -183,7 +184,14 @@ def use_controller(action: ActionBase, values: Values) -> Values:
     use_passwords(action._loader)
     variables = RunVariables(Templated(values, action._templar.template))
     export_persistent_paths(variables)
+    export_key_store(variables)
     return {**values, "ansible_python_interpreter": sys.executable}
+
+
+def export_key_store(variables: RunVariables) -> None:
+    """Tell this task's modules which command stores the keys. They get it as `token_command` for the root token."""
+    with contextlib.suppress(AnsibleError, TypeError, ValueError):  # The check of the variables reports that.
+        os.environ[token_command.KEY_STORE] = json.dumps(variables.argv("holdfast_shares_command"))
 
 
 def is_controller(action: ActionBase, values: Values) -> bool:

@@ -16,16 +16,18 @@ import yaml
 from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.action.api_action import ActionModule
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster import client_variables
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster import client_variables, token_command
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.api import exposed_keys_warning
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.controller import (
     API_OPTIONS,
     api_error,
+    export_key_store,
     with_api_defaults,
     with_listed_servers,
 )
 from ansible_collections.holdfast.raft.plugins.plugin_utils._ansible import internals
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan import members, shell_file
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import run_inputs
 
 API = {
@@ -257,6 +259,13 @@ def test_a_shell_file_keeps_the_operators_token_if_the_login_fails(tmp_path, scr
     environment = sourced(tmp_path, "export BAO_TOKEN=s.emergency; . ./env")
     assert environment["BAO_TOKEN"] == "s.emergency"
     assert "VAULT_TOKEN" not in environment
+
+
+def test_modules_tell_the_key_store_from_a_token_command():
+    with mock.patch.dict(os.environ):
+        export_key_store(RunVariables({"holdfast_shares_command": "keys 'of production'"}))
+        assert token_command.describe(["keys", "of production"]) == "holdfast_shares_command (keys)"
+        assert token_command.describe(["login"]) == "holdfast_token_command (login)"
 
 
 def test_a_shell_file_leaves_no_tls_setting_of_another_cluster(tmp_path):

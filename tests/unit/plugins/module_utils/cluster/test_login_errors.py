@@ -3,6 +3,7 @@
 
 from __future__ import annotations
 
+import json
 import pathlib
 
 import pytest
@@ -37,6 +38,11 @@ def test_the_error_names_the_variable_the_script_and_its_failure(tmp_path: pathl
         ("echo \"Command ['bao', 'password=tr0ub4dor'] failed\" >&2", "tr0ub4dor"),
         ("echo 'LDAP_PASSWORD=\"correct horse\"' >&2", "horse"),
         ("""echo '{"secret_id": "correct horse"}' >&2""", "horse"),
+        ("echo 'bind password: tr0ub4dor' >&2", "tr0ub4dor"),
+        ("echo 'login --password tr0ub4dor failed' >&2", "tr0ub4dor"),
+        ("echo \"Command ['login', '--password', 'correct horse'] failed\" >&2", "horse"),
+        ("echo 'no answer from https://ann:tr0ub4dor@proxy:3128/' >&2", "tr0ub4dor"),
+        ("echo '> Authorization: Basic YW5uOnB3' >&2", "YW5uOnB3"),
         ("echo s.abcdefghijklmnopqrstuvwx >&2", "abcdefgh"),
         ("echo hvs.CAESIabcdefghijklmnopqrstuvwx >&2", "abcdefgh"),
         ("echo 0a1b2c3d-0a1b-0a1b-0a1b-0a1b2c3d4e5f >&2", "0a1b"),
@@ -48,6 +54,26 @@ def test_the_error_has_no_credential(script: str, secret: str) -> None:
     error = error_of("sh", "-c", f"{script}; echo '{CAUSE}' >&2; exit 1")
     assert CAUSE in error
     assert secret not in error
+
+
+@pytest.mark.parametrize("argument", ["tr0ub4dor", "--pw=tr0ub4dor"])
+def test_the_error_has_no_argument_that_the_command_repeats(argument: str) -> None:
+    error = error_of("sh", "-c", 'echo "unknown: $0 ${0#*=}" >&2; exit 2', argument)
+    assert "unknown:" in error
+    assert "tr0ub4dor" not in error
+
+
+def test_a_variable_in_place_of_the_program_is_masked() -> None:
+    assert "tr0ub4dor" not in error_of("LDAP_PASSWORD=tr0ub4dor", "login")
+
+
+def test_the_error_of_the_key_store_names_its_variable_and_quotes_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+    command = ["sh", "-c", "echo 'cannot index string (\"4jYbl2CBIv...)' >&2; exit 5"]
+    monkeypatch.setenv(token_command.KEY_STORE, json.dumps(command))
+    error = error_of(*command)
+    assert error.startswith("holdfast_shares_command (sh) failed with status 5. ")
+    assert "4jYbl" not in error
+    assert error_of("false").startswith("holdfast_token_command (false)")
 
 
 def test_a_long_error_output_is_cut_at_its_beginning() -> None:
