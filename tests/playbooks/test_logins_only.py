@@ -151,7 +151,7 @@ def test_a_failed_login_stops_only_the_work_that_needs_a_token(team: Team) -> No
         return team.login_count() - logins_before
 
     cluster.stop(f"vault{number + 1}")
-    assert count_logins("build", "-e", "holdfast_leave_sealed=true") == 2  # before and after the start
+    assert count_logins("build", "-e", "holdfast_leave_sealed=true", fails=True) == 1
     report = team.place / "report.json"
     assert count_logins("status", "-e", f"holdfast_report_file={report}", fails=True) == 1
     assert {finding["rule"] for finding in json.loads(report.read_text())["findings"]} == {"sealed", "login_failed"}

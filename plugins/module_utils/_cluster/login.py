@@ -6,7 +6,7 @@
 
 Such a command fails while there is no leader, each call creates a token, and each failure may count towards a lockout
 of its user. So the tasks of a playbook share its token for as long as the cluster accepts that, and they share its
-failure until the run has started servers or restored data.
+failure until the run has restored data.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class Calls(SharedLog):
         return None
 
     def forget_failures(self) -> None:
-        """Let the next task try a failed login again, because the run may have removed the cause."""
+        """Let the next task try a failed login again, because the data may have another login now."""
         self.add(None)
 
 

@@ -300,6 +300,8 @@ class PlannedRun:
         }
         if self.has_old_format:
             result["old_format"] = True
+        if self.settings.login_error:
+            result["login_error"] = self.settings.login_error
         if result["nothing_due"]:
             result["info"] = dataclasses.asdict(info.read(list(self.nodes), self.settings))
         return result

@@ -101,6 +101,7 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     watched_urls: list[str]  # the servers that must follow the leader before raft_unseal opens another one
     enables_audit: bool  # The run enables the audit devices through the API, as the product cannot declare them.
     ends_unsealed: bool  # The cluster is unsealed at the end of the run.
+    login_error: str  # The run fails with this once the servers serve, because it has left out the work for a token.
     configures: bool  # The run applies holdfast_config.
     configuring: list[str]  # the wanted hosts, if there are audit devices, API objects, plugins or snapshot jobs
     # Restarts

@@ -13,7 +13,6 @@ import typing as t
 
 from ....module_utils._base.address import have_common_url
 from ....module_utils._base.waiter import Waiter
-from ....module_utils._cluster import login
 from ....module_utils._cluster.models import Node
 from ..._plan.modules import RunModule
 from ..._plan.plan import ModuleResult, Plan
@@ -27,7 +26,6 @@ def wait_for_returned(inputs: RunInputs, run_module: RunModule, plan: Plan) -> M
     hosts = [host for host in inputs.wanted if host in inputs.play_hosts and host not in plan["before"]["unsealed"]]
     if inputs.check_mode or not hosts:
         return {}
-    login.CALLS.forget_failures()  # The token command may log in at one of these servers.
     for _round in Waiter(inputs.wait_timeout).rounds(POLL_INTERVAL_S):
         nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
         late_hosts = [host for host in hosts if host in nodes and _awaits_leader(nodes[host], nodes.values())]

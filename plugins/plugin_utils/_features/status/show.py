@@ -22,7 +22,6 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep, printed
 from ....module_utils._base.products import HOLDFAST, KINDS, Product
 from ....module_utils._base.waiter import Waiter
-from ....module_utils._cluster import login
 from ....module_utils._cluster.raft.standbys import HEALTH_LAG_S
 from ....module_utils._features.status import audit
 from ....module_utils._features.status.availability import outage
@@ -286,7 +285,6 @@ def _serving(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ClusterSta
 
     Raise RaftError after the timeout, unless the closing check follows and reports it.
     """
-    login.CALLS.forget_failures()  # The run may have started the server at which the token command logs in.
     for _round in Waiter(inputs.wait_timeout).rounds(POLL_INTERVAL_S):
         info = read_cluster(inputs, run_module, read_metrics=False)
         cause = "" if inputs.check_mode else outage(gather(inputs, info, plan))

@@ -750,3 +750,11 @@ def test_a_build_without_a_token_is_not_refused_for_its_configuration():
     inputs = run_inputs("build", holdfast_config=[{"path": "sys/mounts/secret", "data": {"type": "kv"}}])
     plan = step("build", "plan")(inputs, Servers(preflight={**JUDGED, "token": False}), {})
     assert plan["configures"]  # That task fails, once the servers run.
+
+
+def test_a_build_whose_login_has_failed_does_not_succeed():
+    preflight = {**JUDGED, "token": False, "login_error": "the directory is down"}
+    plan = step("build", "plan")(run_inputs("build"), Servers(preflight=preflight), {})
+    assert plan["voters"] == []
+    assert plan["configuring"] == ["n1", "n2", "n3"]
+    assert "the directory is down" in plan["login_error"]
