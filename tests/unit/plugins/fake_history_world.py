@@ -49,6 +49,8 @@ class Side:
             node["leader_address"] = node["url"]
             standbys = [{**node, "url": f"https://{host}:8200", "is_leader": False} for host in self.standbys]
             return as_returned(name, {"nodes": [node, *standbys]})
+        if name == "read_kind_obstacle":  # The runs have a service token.
+            return ""
         if not self.may_read_record:
             raise RaftError("permission denied")
         return target(types.SimpleNamespace(check_mode=False, leader=lambda: self))
