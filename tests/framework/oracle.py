@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import base64
 import contextlib
+import copy
 import dataclasses
 import hashlib
 import itertools
@@ -19,6 +20,7 @@ import typing as t
 import requests
 
 from framework.single_server import Api, leader_of
+from framework.waiting import until
 
 KV = "oracle-kv"
 TRANSIT = "oracle-transit"
@@ -30,6 +32,7 @@ GROUP = "identity/group/name/oracle"
 GROUP_POLICY = "oracle-group"
 LATEST = f"{KV}/latest"
 WRITTEN = f"{KV}/written"
+NAMESPACE_SEAL = 'seal "shamir" {\n  shares = 1\n  threshold = 1\n}'
 PLAINTEXT = base64.b64encode(b"oracle").decode()
 LAG = 10  # The seconds for which a server may differ from the model.
 Servers = t.Mapping[str, Api]
@@ -76,6 +79,7 @@ class Model:
     token: str = ""  # The one token that is not revoked.
     member_token: str = ""  # The token of the one user in the group. Those of former members stay valid.
     has_plugin: bool = False  # The mount PLUGIN exists.
+    objects: frozenset[str] = frozenset()  # The watched paths that exist.
 
 
 class Oracle:
@@ -83,10 +87,15 @@ class Oracle:
 
     Call `advance` before a playbook, and `compare` after it. Keep `model` with each snapshot, and assign it again after
     that snapshot's restore.
+
+    `logins` has the password for each login path that must work. Add logins and namespaces before the first snapshot.
     """
 
     def __init__(self) -> None:
         self.model = Model()
+        self.logins: dict[str, str] = {}
+        self._namespaces: dict[str, str] = {}  # The unseal key of each path, if it has its own seal.
+        self._watched_paths: list[str] = []
         self._history: list[Model] = []
         self._user_tokens: list[str] = []
         self._acknowledged: set[str] = set()
@@ -114,6 +123,41 @@ class Oracle:
         leader.call(f"{PLUGIN}/keys/{KEY}", generate=True, issuer="oracle", account_name="oracle")
         self.model = dataclasses.replace(self.model, has_plugin=True)
 
+    def add_namespace(self, leader: Api, path: str, has_seal: bool = False) -> None:
+        """Create a namespace of OpenBao, such as `a/b/`. It gets its data with the next change."""
+        if has_seal:
+            response = leader.call(_namespace_endpoint(path), seal=NAMESPACE_SEAL)
+            self._namespaces[path] = response["data"]["key_shares"][0]
+        else:
+            leader.call(_namespace_endpoint(path))
+            self._namespaces[path] = ""
+        self.unseal_namespaces(leader)
+        until(lambda: leader.request("POST", f"{path}sys/mounts/{KV}", {"type": "kv"}).ok)
+
+    def unseal_namespaces(self, server: Api) -> None:
+        """Act as the key holders of the namespaces, which a restart or a new leader seals."""
+        for path, key in self._namespaces.items():
+            if not key:
+                continue
+            status = server.request("GET", f"{_namespace_endpoint(path)}/seal-status")
+            if status.ok and status.json()["data"]["sealed"]:
+                server.request("PUT", f"{_namespace_endpoint(path)}/unseal", {"key": key})
+
+    def watch(self, *paths: str) -> None:
+        """Require from now on that these paths exist exactly if the model has them."""
+        self._watched_paths += paths
+
+    def expect(self, *paths: str) -> None:
+        """Add watched paths that a playbook has written to the model."""
+        self.model = dataclasses.replace(self.model, objects=self.model.objects.union(paths))
+
+    def sample(self, server: Api) -> dict[str, object]:
+        """Return a few responses that a restore or the write of a watched path changes."""
+        with server.session() as session:
+            client = _Client(server.url, session)
+            statuses = {path: client.ask("GET", path) for path in self._watched_paths}
+            return {LATEST: client.ask("GET", LATEST, "value"), **statuses}
+
     def write(self, server: Api) -> None:
         """Try to write a new secret, as a client does during a playbook. Expect it if it was acknowledged."""
         key = str(next(self._write_numbers))
@@ -121,6 +165,12 @@ class Oracle:
             if server.request("PUT", f"{WRITTEN}/{key}", {"value": key}).ok:
                 self._acknowledged.add(key)
                 self.model = dataclasses.replace(self.model, written=self.model.written | {key})
+
+    def without_logins(self) -> Oracle:
+        """Return a view of this oracle for a server whose mounts no playbook has moved to their plugins."""
+        view = copy.copy(self)
+        view.logins = {}
+        return view
 
     def compare(
         self, servers: Servers, model: Model | None = None, listing: Listing | None = None, lag: float = LAG
@@ -148,6 +198,7 @@ class Oracle:
             time.sleep(0.2)
 
     def _change(self, leader: Api) -> None:
+        self.unseal_namespaces(leader)
         old = self.model
         number = str(len(self._history))
         mount = f"oracle-{number}"
@@ -168,13 +219,19 @@ class Oracle:
         leader.call(f"sys/mounts/{mount}", type="kv")
         leader.call(f"{mount}/name", value=mount)
         secrets = {secret: number, LATEST: number}
+        for namespace, unseal_key in self._namespaces.items():
+            secrets[namespace + LATEST] = number
+            if unseal_key:
+                leader.call(f"{namespace}sys/rotate")
         for path, value in secrets.items():
             leader.call(path, value=value)
         leader.call(f"sys/policies/acl/{POLICY}", policy=_policy(secret))
         ciphertext = leader.call(f"{TRANSIT}/encrypt/{KEY}", plaintext=PLAINTEXT)["data"]["ciphertext"]
         token = leader.call("auth/token/create", policies=[POLICY])["auth"]["client_token"]
         ciphertexts = (*old.ciphertexts, ciphertext)
-        self.model = Model(mount, secret, secrets, old.written, ciphertexts, token, has_plugin=old.has_plugin)
+        self.model = dataclasses.replace(
+            old, mount=mount, readable=secret, secrets=secrets, ciphertexts=ciphertexts, token=token
+        )
         self._history.append(self.model)
         self.replace_member(leader)
         self.write(leader)
@@ -189,10 +246,13 @@ class Oracle:
                 self._probe_transit(client, model),
                 self._probe_tokens(client, model),
                 self._probe_group(client, model),
+                self._probe_objects(client, model),
+                self._probe_logins(client),
                 _probe_plugin(client, model),
                 *(_probe_listing(client, listing) for listing in listings),
             )
             try:
+                self.unseal_namespaces(server)
                 return [probe for probe in probes if probe.actual != probe.expected]
             except requests.RequestException as error:
                 return [Probe("connection", "a request", str(error), "a response")]
@@ -216,7 +276,8 @@ class Oracle:
 
     def _probe_secrets(self, client: _Client, model: Model) -> t.Iterator[Probe]:
         for path in sorted({path for past in self._history for path in past.secrets}):
-            yield Probe("secrets", f"a read of {path}", client.ask("GET", path, "value"), model.secrets.get(path, 404))
+            part = "namespaces" if path.startswith(tuple(self._namespaces)) else "secrets"
+            yield Probe(part, f"a read of {path}", client.ask("GET", path, "value"), model.secrets.get(path, 404))
 
     def _probe_transit(self, client: _Client, model: Model) -> t.Iterator[Probe]:
         version = client.ask("POST", f"{TRANSIT}/encrypt/{KEY}", "key_version", plaintext=PLAINTEXT)
@@ -240,6 +301,14 @@ class Oracle:
             status = client.ask("GET", LATEST, token=token)
             yield Probe("groups", f"a read by user {number}", status, 200 if token == model.member_token else 403)
 
+    def _probe_objects(self, client: _Client, model: Model) -> t.Iterator[Probe]:
+        for path in self._watched_paths:
+            yield Probe("objects", f"a read of {path}", client.ask("GET", path), 200 if path in model.objects else 404)
+
+    def _probe_logins(self, client: _Client) -> t.Iterator[Probe]:
+        for path, password in self.logins.items():
+            yield Probe("logins", f"a login at {path}", client.log_in(path, password), 200)
+
 
 class _Client(t.NamedTuple):
     """One connection to a server."""
@@ -255,6 +324,12 @@ class _Client(t.NamedTuple):
             return f"{response.status_code} {response.text.strip()}"
         if field and response.ok:
             return response.json()["data"].get(field)
+        return response.status_code
+
+    def log_in(self, path: str, password: str) -> int:
+        """Return the status of a login without a token."""
+        url = f"{self.url}/v1/{path}"
+        response = self.session.post(url, json={"password": password}, headers={"X-Vault-Token": None}, timeout=30)
         return response.status_code
 
 
@@ -274,6 +349,11 @@ def _probe_listing(client: _Client, listing: Listing) -> t.Iterator[Probe]:
     yield Probe("writes", f"the count of acknowledged keys that are lost, such as {lost[:5]},", len(lost), 0)
     undone = sorted(listing.absent & set(keys))
     yield Probe("writes", f"the count of undone keys that still exist, such as {undone[:5]},", len(undone), 0)
+
+
+def _namespace_endpoint(path: str) -> str:
+    parent, slash, name = path.removesuffix("/").rpartition("/")
+    return f"{parent}{slash}sys/namespaces/{name}"
 
 
 def _policy(path: str) -> str:

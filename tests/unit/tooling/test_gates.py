@@ -12,7 +12,7 @@ import runpy
 import signal
 
 import pytest
-from framework import ROOT, sequence_steps
+from framework import ROOT
 from hosts import cgroups
 
 from tools import checkout
@@ -374,17 +374,6 @@ def test_a_part_gets_only_the_product_in_its_name(monkeypatch, program, versions
     assert [part.against for part in both] == versions
     assert [bool(part.lacks) for part in both] == [not version for version in versions]
     assert [passes.environment(part).get("BAO_BIN") for part in both] == programs
-
-
-@pytest.mark.parametrize("seals", [["static"], ["transit"], ["static", "transit"]])
-def test_eight_sequences_have_every_step_and_most_pairs(seals):
-    sequences = {seed: sequence_steps.draw(seed, seals, seals == ["static"]) for seed in range(30)}
-    chosen, possible = (
-        {pair for seed in seeds for pair in sequence_steps.pairs(sequences[seed])}
-        for seeds in (sequence_steps.covering_seeds(sequences, 8), sequences)
-    )
-    assert {later for _step, later in chosen} == {later for _step, later in possible}
-    assert len(chosen) >= 0.75 * len(possible)
 
 
 def test_a_nightly_run_has_a_new_seed_that_repeats_it(clone, monkeypatch, capsys):

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import pytest
 from framework.interruptions import TaskCountdown
-from framework.sequence_steps import KILLS, draw
+from framework.sequence_steps import KILLS, TASK_COUNTS, draw
 
 OUTPUT = """
 TASK [Read] ***
@@ -27,8 +27,8 @@ def test_tasks_count_from_the_first_change(count, line):
     assert next(filter(TaskCountdown(count), OUTPUT.splitlines()), None) == line
 
 
-def test_every_sequence_has_kills_and_every_step_can_be_killed():
-    sequences = [draw(seed, ["static"], is_holdfast=True) for seed in range(100)]
-    kills = [[step.name for step in steps if step.kill_after] for steps in sequences]
-    assert {len(names) for names in kills} == {KILLS}
-    assert set().union(*kills) == {step.name for steps in sequences for step in steps}
+def test_sequences_have_kills_and_every_counted_step_can_be_killed():
+    plans = [draw(seed, "holdfast") for seed in range(500)]
+    kills = [[step.name for step in plan.steps if step.kill_after] for plan in plans]
+    assert max(map(len, kills)) == KILLS
+    assert set().union(*kills) == set(TASK_COUNTS)
