@@ -25,7 +25,7 @@ from framework.sequence_mistakes import Mishap, Surroundings
 from framework.sequence_network import Network
 from framework.sequence_products import NEW_PLUGIN, OLD_PLUGIN, Product, ldap_plugin
 from framework.sequence_rules import BROKEN, Judge, Stuck
-from framework.sequence_servers import Servers
+from framework.sequence_servers import Servers, end_plugins
 from framework.sequence_steps import NON_VOTER, Mistake, Step
 from framework.sequence_teams import Team
 from framework.takeover import counted_voters, each_voter_leads
@@ -75,6 +75,7 @@ class Sequence:
     def __exit__(self, *_error: object) -> None:
         with self._stack:
             self.cluster.stop_all()
+            end_plugins(self.home)
             shutil.rmtree(self.home / "cluster" / "opt", ignore_errors=True)
 
     def run(self, steps: t.Sequence[Step]) -> None:

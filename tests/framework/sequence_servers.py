@@ -6,8 +6,10 @@ from __future__ import annotations
 import contextlib
 import hashlib
 import itertools
+import os
 import pathlib
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -160,6 +162,15 @@ class Servers:
         ]
         statuses = [process.wait() for process in processes]
         assert not any(statuses), f"the supervisor's {verb} has failed"
+
+
+def end_plugins(state: pathlib.Path) -> None:
+    """End the processes of a cluster's plugins, which outlive a server that is killed."""
+    directory = os.fsencode(f"{state}/cluster/opt/plugins/")
+    for command_line in pathlib.Path("/proc").glob("[0-9]*/cmdline"):
+        with contextlib.suppress(OSError):
+            if command_line.read_bytes().startswith(directory):
+                os.kill(int(command_line.parent.name), signal.SIGKILL)
 
 
 def unseals(server: Api, shares: t.Sequence[str]) -> bool:
