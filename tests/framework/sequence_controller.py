@@ -31,7 +31,7 @@ PRINTED_COMMAND = re.compile(r"(?m)^[\s-]*(\S*ansible-playbook .*)$")
 
 @dataclasses.dataclass(frozen=True)
 class Task:
-    """What a team wants done. A team with the roles runs `own_play` instead of `playbook`, if there is one.
+    """A task of a team. A team with the roles runs `own_play` instead of `playbook`, if there is one.
 
     `is_done` tells from the servers or the result that the purpose is achieved, whatever the run's exit status.
     """

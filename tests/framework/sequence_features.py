@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a team's cluster has from its build on: the inventory, and what the team creates through the API."""
+"""The features of a team's cluster: its first inventory, and the objects that the team creates through the API."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ from framework.waiting import until
 
 
 class Surroundings(t.NamedTuple):
-    """What mistakes act on. `inventories` has the variables at the end of each step."""
+    """The state that mistakes change. `inventories` has the variables at the end of each step."""
 
     product: Product
     access: Access

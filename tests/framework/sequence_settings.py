@@ -80,7 +80,7 @@ def _plugin_version(servers: Servers, host: str) -> str | None:
 
 
 class Setting(t.NamedTuple):
-    """What a client notices of a variable, and what it should notice for a value. An undefined one is None."""
+    """The effect of a variable on clients, as observed and as expected for a value. An undefined one is None."""
 
     observe: t.Callable[[Servers, str], object]
     expect: t.Callable[[t.Any], object] = bool
