@@ -616,6 +616,20 @@ raft_address:
   type: str
   sample: 192.0.2.11:8201
   version_added: 0.9.0
+set_variables:
+  description: Private. The lasting variables that the server's configuration records after this run.
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: list
+  elements: str
+  sample: [holdfast_audit]
+  version_added: 0.12.0
+defined_variables:
+  description: Private. The lasting variables that this run defines, even with an empty value.
+  returned: O(state) is V(present), V(planned) or V(restarted)
+  type: list
+  elements: str
+  sample: [holdfast_audit, holdfast_node_settings]
+  version_added: 0.12.0
 keeps_change:
   description: Private. Whether O(way_back) has prevented the rollback of a change.
   returned: O(state) is V(previous)

@@ -271,7 +271,8 @@ def test_the_keys_alone_generate_a_root_token(operator: Reader) -> None:
     generation = run_script(standby)
     assert generation.stdout, generation.stderr
     if product != "Vault 1":
-        operator.describe(SERVERS, **team)
+        assert "set that to `{}`" in section
+        operator.describe(SERVERS, **team, **{name: {} for name in yaml.safe_load(setting)})
         operator.run(close_endpoint, generation.stdout)
         for server in urls:
             assert re.search("permission denied|unsupported", run_script(server).stderr)

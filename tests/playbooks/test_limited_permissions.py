@@ -127,7 +127,7 @@ def test_the_members_policy_allows_membership_changes(cluster: LocalCluster) -> 
     other.write_text(json.dumps({"all": {"hosts": {"n4": {"holdfast_node_non_voter": True}}}}))
     cluster.play("build", *token, "-i", str(other), nodes=5)
     assert cluster.members() == {"n1": True, "n2": True, "n3": True, "n4": False, "n5": True}
-    cluster.play("build", *token, nodes=5)
+    cluster.play("build", *token, "-e", "holdfast_node_non_voter=false", nodes=5)
     assert all(cluster.members().values())
     leader = cluster.leader()
     cluster.play("shrink", *token, "-e", f"holdfast_remove={leader},{'n5' if leader != 'n5' else 'n4'}", nodes=5)

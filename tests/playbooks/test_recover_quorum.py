@@ -130,8 +130,8 @@ def test_roles_change_together_and_recovered_non_voters_can_be_promoted(built_cl
     cluster.stop("n3")
     quorum_loss.disconnect(cluster, "n3")
     output = sites.play(cluster, "recover_quorum", *CONFIRMED, "-e", "holdfast_remove=n3")
-    assert "remove holdfast_node_non_voter from n1, n2 in the inventory, and run the playbook build" in output
-    del cluster.variables["holdfast_node_non_voter"]
+    assert "set holdfast_node_non_voter to false for n1, n2 in the inventory, and run the playbook build" in output
+    cluster.variables["holdfast_node_non_voter"] = False
     cluster.play("build", "-e", "holdfast_remove=n3")
     assert cluster.members() == {"n1": True, "n2": True}
 

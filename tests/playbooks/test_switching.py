@@ -66,7 +66,9 @@ def test_a_failed_change_of_address_is_undone_whole(cluster: LocalCluster, tmp_p
     cluster.play("build", "-e", "holdfast_pki_subject_alt_names=DNS:old.example.com")
     files = [*cluster.state.glob("cluster/etc/*/*.pem"), *cluster.state.rglob("pki/n?.pem")]
     before = [path.read_text() for path in files]
-    cluster.play("build", *settings(pid_file="/proc/nowhere/pid"), fails=True)
+    without_name = ("-e", json.dumps({"holdfast_pki_subject_alt_names": []}))
+    run = cluster.play("build", *settings(pid_file="/proc/nowhere/pid"), *without_name, fails=True)
+    assert "/proc/nowhere/pid" in run.output
     assert [path.read_text() for path in files] == before
 
     host = next(name for name in NAMES if name != cluster.leader())

@@ -254,6 +254,9 @@ def options(role: str) -> dict[str, dict[str, t.Any]]:
         text = re.sub(r"O\(state=([a-z]+)\)", r"V(\1)", text)
         return _with_variables(role, text)
 
+    lasting = importlib.import_module(
+        "ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.lasting"
+    )
     defaults = yaml.safe_load(defaults_file(role))
     result = {}
     for name, own, about in module_options(role):
@@ -264,8 +267,10 @@ def options(role: str) -> dict[str, dict[str, t.Any]]:
         entry.update({key: about[key] for key in ("elements", "choices") if key in about})
         if name in SECRET_TEXTS:
             entry["no_log"] = True
-        if defaults.get(own) not in ("", None):
-            entry["default"] = defaults[own]
+        # The role's default of a lasting variable is only the module's, written as a template.
+        default = about.get("default") if own in lasting.VARIABLES else defaults.get(own)
+        if default not in ("", None):
+            entry["default"] = default
         result[own] = entry
     for name, (kind, text) in MORE[role].items():
         own = f"{role}_{name}"

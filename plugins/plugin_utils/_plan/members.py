@@ -14,7 +14,9 @@ import typing as t
 
 from ...module_utils._base import durable
 from ...module_utils._base.address import have_common_url
+from ...module_utils._base.results import Inspection
 from ...module_utils._cluster.backup import history
+from ...module_utils._host.configuration import lasting
 from ...module_utils._host.facts import text_of
 
 
@@ -28,12 +30,13 @@ class Members(t.NamedTuple):
     wiped: list[str] | None = None  # the former addresses whose servers the playbook shrink has wiped
     discarded: list[str] | None = None  # the histories whose hosts the old side has taken over
     lost: list[str] | None = None  # the hosts that a quorum recovery has left out, and that have not joined since
+    variables: list[str] | None = None  # the lasting variables that are set for all servers, for a run with --limit
 
     def after(self, earlier: Members | None, with_data: t.Collection[str] = ()) -> Members:
         """Return this record, completed with what still holds of the `earlier` one.
 
-        The wiped addresses, the discarded histories and the lost hosts always stay. The lineage stays if the cluster is
-        the same, and has one of its earlier servers.
+        The wiped addresses, the discarded histories, the lost hosts and the variables always stay. The lineage stays if
+        the cluster is the same, and has one of its earlier servers.
 
         `with_data` lists the servers that had data before the run. If none of them is in the earlier record, a failover
         test has ended: the original servers have taken back the recovered hosts. The test's history is then discarded.
@@ -43,6 +46,7 @@ class Members(t.NamedTuple):
         all_wiped = {*(earlier.wiped or ()), *(self.wiped or ())}
         wiped = [url for url in all_wiped if not have_common_url([url], self.servers)]
         record = self._replace(wiped=sorted(wiped) or None, discarded=earlier.discarded, lost=earlier.lost)
+        record = record._replace(variables=earlier.variables)
         if earlier.lineage is None or not have_common_url(self.servers, earlier.servers):
             return record
         if self.cluster_id and earlier.cluster_id and self.cluster_id != earlier.cluster_id:
@@ -66,6 +70,8 @@ def read(path: str) -> Members | None:
             members = members._replace(discarded=list(map(str, fields["discarded"])))
         if "lost" in fields:
             members = members._replace(lost=list(map(str, fields["lost"])))
+        if "variables" in fields:
+            members = members._replace(variables=sorted(set(fields["variables"]) & set(lasting.VARIABLES)))
         if "lineage" not in fields:
             return members
         lineage = history.parse(" ".join(fields["lineage"]))
@@ -90,6 +96,12 @@ def lost_hosts(path: str) -> list[str]:
     """Return the hosts that a quorum recovery has left out, as far as this controller knows."""
     record = read_if_intact(path)
     return list(record.lost or ()) if record else []
+
+
+def shared_variables(inspections: t.Iterable[Inspection]) -> set[str]:
+    """Return the lasting variables that are set for all these servers, and that a new one needs too."""
+    names = {name for name, variable in lasting.VARIABLES.items() if variable.is_shared}
+    return names.intersection(*(inspection.get("set_variables", ()) for inspection in inspections))
 
 
 def write(path: str, members: Members) -> None:

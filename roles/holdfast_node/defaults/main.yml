@@ -13,17 +13,24 @@ holdfast_node_service_environment: "{{ holdfast_environment | default({}, true) 
 holdfast_node_seal: "{{ holdfast_seal | default({}, true) }}"
 holdfast_node_audit: "{{ holdfast_audit | default([], true) }}"
 holdfast_node_become: true
+# These are templates, so that the role can tell them from an empty value of yours, which removes a setting.
+holdfast_node_settings: "{{ {} }}"
+holdfast_node_listener_settings: "{{ {} }}"
+holdfast_node_storage_settings: "{{ {} }}"
+holdfast_node_ha_storage_settings: "{{ {} }}"
+holdfast_node_unit_settings: "{{ {} }}"
+holdfast_node_hcl: "{{ '' }}"
+holdfast_node_listen_address: "{{ '' }}"
+holdfast_node_cluster_listen_address: "{{ '' }}"
+holdfast_node_non_voter: "{{ false }}"
 # make generate writes the lines below, for each option of the module that has no line above.
 holdfast_node_state: present
 holdfast_node_restart: false
 holdfast_node_way_back: true
 holdfast_node_instance: default
 holdfast_node_cluster_addr: ""
-holdfast_node_listen_address: ""
-holdfast_node_cluster_listen_address: ""
 holdfast_node_cluster_name: holdfast
 holdfast_node_remove_only: any
-holdfast_node_non_voter: false
 holdfast_node_archive: auto
 holdfast_node_archive_cache: ~/.cache/holdfast
 holdfast_node_python: python3
@@ -32,7 +39,6 @@ holdfast_node_config_dir: /etc/holdfast
 holdfast_node_data_dir: /var/lib/holdfast
 holdfast_node_storage_path: ""
 holdfast_node_unit: ""
-holdfast_node_unit_settings: {}
 holdfast_node_run_dir: /run/holdfast
 holdfast_node_log_dir: /var/log/holdfast
 holdfast_node_user: holdfast
@@ -44,11 +50,6 @@ holdfast_node_tls_ca_src: ""
 holdfast_node_tls_min_version: tls13
 holdfast_node_log_level: info
 holdfast_node_log_format: json
-holdfast_node_settings: {}
-holdfast_node_hcl: ""
-holdfast_node_storage_settings: {}
-holdfast_node_ha_storage_settings: {}
-holdfast_node_listener_settings: {}
 holdfast_node_seal_key_src: ""
 holdfast_node_previous_seal_key_src: ""
 holdfast_node_audit_log_days: -1

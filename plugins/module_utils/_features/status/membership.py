@@ -352,7 +352,7 @@ def unwanted_vote(evidence: Evidence) -> t.Iterator[Diagnosis]:
     if controller.active_zone:
         correction = f"set holdfast_active_zone to {surplus[0].expected.zone}"
     else:
-        correction = "remove holdfast_node_non_voter from the hosts that should vote"
+        correction = "set holdfast_node_non_voter to false for the hosts that should vote"
     voter_ids = [server.member.node_id for server in evidence.voters if server.member]
     if not voter_ids:
         yield Diagnosis("", cause, f"None of the inventory's voters is a member, so {correction}, and run status again")

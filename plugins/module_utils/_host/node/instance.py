@@ -81,6 +81,11 @@ class Instance:
             "log_command": self.service.log_command,
         }
 
+    @property
+    def has_served(self) -> bool:
+        """Return whether the server has data, on its host or in a database."""
+        return facts.has_state(self.paths.data) or self.installed_configuration().storage not in ("", "raft")
+
     def claimed_unit(self) -> str:
         """Return the file of the existing unit with this node's name, or "" if that unit may be replaced.
 

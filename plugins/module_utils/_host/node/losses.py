@@ -19,22 +19,24 @@ from ..._base.errors import NothingChanged
 from ..._base.products import HOLDFAST, version_numbers
 from ..._base.results import Inspection
 from .. import facts
-from ..configuration import audit_blocks, config
+from ..configuration import config, lasting
 from ..pki.verification import Certificate, last_expiry
 from .instance import Instance
 
 CHECKS = (overrides.OTHER_CA, overrides.OLDER_CERTIFICATES, overrides.OLDER_VERSION, overrides.CLUSTER_ADDRESS)
-AUDIT = "audit"  # No override has this name, because an empty holdfast_audit accepts that loss.
 
 
-def check_audit(instance: Instance, inspection: Inspection, configuration: str) -> None:
-    """Raise NothingChanged if the server has audit devices, and the new `configuration` has none."""
-    devices = inspection["audit_blocks"]["configured"]
-    if devices and not _is_accepted(instance, AUDIT) and not audit_blocks.declared(configuration):
+def check_variables(instance: Instance, were_set: t.Collection[str]) -> None:
+    """Raise NothingChanged if one of the lasting variables that `were_set` for the server is undefined now."""
+    controller_inputs = instance.options["_given"] or {}
+    undefined = set(were_set) - set(controller_inputs.get("variables", ()))
+    missing = sorted(name for name in undefined if not _is_accepted(instance, name))
+    if missing and instance.has_served:
+        removal = lasting.removal(missing, as_options=bool(controller_inputs.get("has_own_options")))
         raise NothingChanged(
-            f"{instance.options['node_id']} has the audit device {', '.join(devices)}, but holdfast_audit is "
-            "not set, so this run would turn off the audit log. Put that variable into the inventory. To remove the "
-            "devices, set it to []"
+            f"{instance.options['node_id']} was set up with {', '.join(missing)}, which this run does not define, so "
+            "the server would lose those settings. Use the inventory and the options that it was built with. To "
+            f"remove the settings, set {removal}"
         )
 
 
@@ -42,7 +44,7 @@ def check_version(instance: Instance, inspection: Inspection) -> None:
     """Raise NothingChanged if a server of OpenBao or Vault would get an older version than it has run."""
     product, _dash, installed = inspection["previous_version"].partition("-")
     wanted = instance.options["_given"]["version"]
-    is_comparable = instance.kind != HOLDFAST and product == instance.kind.word and _has_served(inspection)
+    is_comparable = instance.kind != HOLDFAST and product == instance.kind.word and instance.has_served
     if is_comparable and version_numbers(installed) > version_numbers(wanted):
         _refuse(
             instance,
@@ -54,7 +56,7 @@ def check_version(instance: Instance, inspection: Inspection) -> None:
 
 def check_certificates(instance: Instance, inspection: Inspection) -> None:
     """Raise NothingChanged if the server would get another CA than its clients have, or an older certificate."""
-    if not _has_served(inspection):
+    if not instance.has_served:
         return
     options = instance.options
     installed = Certificate(inspection["certificate"], facts.text_of(instance.paths.key))
@@ -124,11 +126,6 @@ def leaves_address(instance: Instance) -> bool:
         return False
     configured = instance.installed_configuration().address("cluster_addr")
     return not configured or endpoint(configured) != endpoint(config.Addresses.of(instance.options).cluster)
-
-
-def _has_served(inspection: Inspection) -> bool:
-    """Return whether the server has data, on its host or in a database."""
-    return inspection["has_data"] or inspection["storage"] not in ("", "raft")
 
 
 def _is_accepted(instance: Instance, name: str) -> bool:

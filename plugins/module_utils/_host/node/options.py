@@ -88,6 +88,7 @@ SPEC = {
     # - plugins: the fields of each Plugin. plugin_digests, plugin_paths: by the name of its file, its verified SHA-256
     #   and its copy on this host, once the module has asked for them.
     # - keeps_versions: the installed plugins stay declared. moves_mounts: the run moves the mounts to the wanted ones.
+    # - variables: for each defined lasting variable, whether it sets anything. has_own_options: no role calls it.
     # - accepts: the losses that the caller has judged or wants; see losses.py. overrides: the overridden checks.
     "_given": {"type": "dict"},
 }

@@ -16,7 +16,7 @@ from ..._base.results import Inspection
 from ..._base.waiter import Waiter
 from .. import facts
 from ..changes import forget
-from ..configuration import config
+from ..configuration import config, lasting
 from ..pki.served import certificate_digest, served
 from ..pki.verification import Certificate
 from . import losses
@@ -34,6 +34,8 @@ def renew(instance: Instance) -> Inspection:
     if not inspection["certificate"]:
         raise Refused(f"there is no {instance.paths.certificate} to renew. Install the server first")
     losses.check_certificates(instance, inspection)
+    were_set = lasting.recorded(instance.installed_configuration()) or set()
+    losses.check_variables(instance, were_set.intersection(lasting.OF_CERTIFICATE))
     host = host_of(inspection["api_addr"])
     if covers(lost_names(instance), host) and not covers(_new_certificate(instance).valid_names(_ca(instance)), host):
         raise Refused(

@@ -10,7 +10,9 @@ import hashlib
 import json
 import typing as t
 
-from ..configuration import config, rendering, standby_reads, unit_file
+from ..configuration import config, lasting, rendering, standby_reads, unit_file
+from ..configuration.config_file import ConfigFile
+from ..configuration.settings import read_environment
 from ..service.managers import Start
 from .instance import Instance
 
@@ -19,13 +21,15 @@ class Wanted(t.NamedTuple):
     """The parameters with which a server should be started, and the desired content of its files by path.
 
     These are the configuration, the environment file and, with systemd, the unit. `has_standby_default` is true
-    if disable_standby_reads is set because the user has given no value.
+    if disable_standby_reads is set because the user has given no value. `set_variables` are the lasting variables that
+    the configuration records.
     """
 
     start: Start
     texts: dict[str, str]
     digest_without_new_defaults: str
     has_standby_default: bool
+    set_variables: set[str]
 
     @classmethod
     def of(cls, instance: Instance, home: str) -> Wanted:
@@ -63,13 +67,16 @@ class Wanted(t.NamedTuple):
         listen = config.Addresses.of(options).listen
         account = instance.account if options["create_user"] else ""
         start = Start(home, account, bool(variables), digest, listen)
+        configuration = rendering.configuration(options, paths, stanzas)
+        set_variables = _set_variables(instance, configuration)
         texts = {
             paths.environment: unit_file.environment_file(variables),
-            paths.configuration: rendering.configuration(options, paths, stanzas),
+            paths.configuration: lasting.with_record(configuration, set_variables),
         }
         if instance.systemd:
             texts[paths.unit_file] = unit(digest)
-        return cls(start, texts, sha256(unit_file.without_new_defaults(started_with)), has_standby_default)
+        old_digest = sha256(unit_file.without_new_defaults(started_with))
+        return cls(start, texts, old_digest, has_standby_default, set_variables)
 
     def needs_restart(self, running_digest: str, has_data: bool) -> bool:
         """Return whether a running server needs a restart to get these settings."""
@@ -77,6 +84,20 @@ class Wanted(t.NamedTuple):
             # Such a server ignores retry_join, so changed stanzas can wait for its next start.
             return digest_without_joins(running_digest) != digest_without_joins(self.start.digest)
         return running_digest != self.start.digest
+
+
+def _set_variables(instance: Instance, configuration: str) -> set[str]:
+    """Return the lasting variables that this run sets, and those that were set and that it does not define."""
+    states: dict[str, bool] = instance.options["_given"].get("variables", {})
+    installed = instance.installed_configuration()
+    were_set = lasting.recorded(installed)
+    if were_set is None:
+        were_set = lasting.inferred(
+            installed, ConfigFile(configuration), read_environment([instance.paths.environment])
+        )
+    if not instance.has_served:  # The first build may have failed because of that variable.
+        were_set = set()
+    return {name for name in (*were_set, *states) if states.get(name, True)}
 
 
 def digest_without_joins(digest: str) -> str:

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ....module_utils._host.node import losses
+from ....module_utils._host.configuration import lasting
 from ..._plan import validation, written_paths
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
@@ -27,7 +27,7 @@ ADOPT = Playbook[RunInputs](
     ),
     includes=(BUILD,),
     overrides=(overrides.STATUS_PROBLEMS, overrides.TAKEOVER),
-    judged_losses=(losses.AUDIT,),
+    judged_losses=tuple(lasting.VARIABLES),  # It compares the settings with those of the old server.
     rules=(validation.check_in_service, rules.check_adoption, *SERVER_RULES, *SCHEDULE_RULES),
     limit_error="An adoption needs all servers, and the play leaves out {hosts}. Run it without --limit",
     policies=("members", "snapshot", "status"),

@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ....module_utils._host.node import losses
+from ....module_utils._host.configuration import lasting
 from ..._plan import addresses, validation, zones
 from ..._plan.playbook import Playbook, Repair, Stage, Step
 from ..._plan.run_inputs import RunInputs
@@ -18,7 +18,7 @@ RENEW_CERTIFICATES = Playbook[RunInputs](
     "renew_certificates",
     includes=(BUILD,),
     overrides=(overrides.CONTROLLER_CLOCK,),
-    judged_losses=(losses.AUDIT,),  # It writes no configuration.
+    judged_losses=tuple(lasting.OF_SERVER),  # It writes no configuration.
     steps={
         "read": Step(steps.hosts, Stage.READ),
         "plan": Step(steps.renew, Stage.PLAN),

@@ -34,7 +34,7 @@ def role_warnings(inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision
     if inputs.active_zone:
         edit = f"set holdfast_active_zone to {inputs.zones[non_voters[0].name]}"
     else:
-        edit = f"remove holdfast_node_non_voter from {', '.join(host.name for host in non_voters)}"
+        edit = f"set holdfast_node_non_voter to false for {', '.join(host.name for host in non_voters)}"
     if inputs.service:
         command = f"the module raft_peer with node_ids={','.join(host.node_id for host in non_voters)}"
     elif inputs.removed:

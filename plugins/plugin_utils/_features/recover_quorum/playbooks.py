@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
+from ....module_utils._host.configuration import lasting
 from ..._plan import addresses, validation, written_paths, zones
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
@@ -26,6 +27,7 @@ RECOVER_QUORUM = Playbook[RunInputs](
     ),
     includes=(BUILD, SNAPSHOT),
     overrides=(overrides.FENCING,),
+    judged_losses=tuple(lasting.VARIABLES),  # No missing variable may delay a recovery.
     rules=(
         validation.check_in_service,
         validation.check_service_is_known,

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
+from ....module_utils._host.configuration import lasting
 from ..._plan import addresses, validation, zones
 from ..._plan.inventory.variables import RELEASE_VARIABLES, role_variables
 from ..._plan.playbook import Playbook, Repair, Stage, Step
@@ -66,6 +67,7 @@ JUDGED_LOSSES = (
     overrides.OLDER_CERTIFICATES.name,
     overrides.OLDER_VERSION.name,
     overrides.CLUSTER_ADDRESS.name,
+    lasting.SEAL,
 )
 ZONE_RULES = (zones.check_zones, zones.check_active_zone)
 SERVER_RULES = (

@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import datetime
-import json
 
 import pytest
 
@@ -20,7 +19,6 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_
 
 WITH_TLS = {**GIVEN, "tls": True, "ca": True}
 NAME = "IP:127.0.0.1"
-DEVICES = json.dumps([{"type": "file", "options": {"file_path": "stdout"}}])
 
 
 def with_data(tmp_path, version="", **options):
@@ -93,14 +91,6 @@ def test_a_server_keeps_its_newer_certificate(tmp_path):
     assert_refused(host, "older_certificates", ("present", "planned", "renewed"), _given=given, **older)
     host.run("configured", _given={**given, "overrides": ["older_certificates"]}, **older)
     assert older["tls_key_content"].encode() in files_of(host).values()
-
-
-def test_a_server_keeps_its_audit_devices(tmp_path):
-    host, given = with_data(tmp_path, audit=DEVICES)
-    assert_refused(host, "file/, but holdfast_audit is not set", _given={**given, "overrides": ["audit"]})
-    assert not host.run("configured", audit=DEVICES)["changed"]
-    assert host.run("configured", _given={**given, "accepts": ["audit"]})["changed"]
-    assert host.run("planned")["audit_blocks"]["configured"] == []
 
 
 def test_a_server_keeps_its_newer_version(tmp_path):

@@ -15,7 +15,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration 
 from ansible_collections.holdfast.raft.plugins.module_utils._host.service import logrotate
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.module_utils.host.test_host_config import options
-from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import GIVEN, Host
+from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node_release import release
 
 AS_ROOT = {"create_user": True, "user": "root"}
@@ -91,7 +91,7 @@ def test_the_logrotate_file_follows_the_audit_devices(host: Host) -> None:
     wish = {**AS_ROOT, "audit": audit(log, "stdout")}
     host.run(**wish, check=True)
     assert not file.parent.exists()
-    emptied = {"audit": [], "_given": {**GIVEN, "accepts": ["audit"]}}
+    emptied = {"audit": []}
     for state, change in (("present", {"audit_log_days": 0}), ("restarted", emptied), ("absent", {})):
         host.run(**wish, restart=True)
         assert f'\n"{log}" {{\n  su root root\n' in file.read_text()

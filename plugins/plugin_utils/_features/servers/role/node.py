@@ -29,7 +29,6 @@ from .....module_utils._features.status.reading import read_statuses
 from .....module_utils._host.configuration import rendering
 from .....module_utils._host.installation.install_holdfast import PYTHON_PACKAGE
 from .....module_utils._host.installation.release import Release
-from .....module_utils._host.node import losses
 from .....module_utils._host.node.request import check_log_days
 from .....module_utils._host.pki.chain import Period
 from ...._actions import forecast
@@ -43,13 +42,14 @@ from ...._plan.inventory.extra_vars import cut_value_errors, refusal
 from ...._plan.inventory.hosts import api_address
 from ...._plan.inventory.local import HostsWithLocalDefaults, port_variable
 from ...._plan.inventory.overrides import overridden_checks, override_error
-from ...._plan.inventory.templates import check_templates, role_defaults
+from ...._plan.inventory.templates import check_templates
 from ...._plan.inventory.unknown import foreign_variable_warnings, host_errors, of_all_hosts
 from ...._plan.inventory.values import RunVariables
 from ...._plan.modules import ANONYMOUS
 from ...status.leaders import STATUS_TIMEOUT_S
 from .. import clocks
 from ..playbooks import BUILD
+from . import lasting_variables
 from .node_options import validate
 from .node_package import HostPackage
 from .node_secrets import certificate_period, check_certificate, read_pem, seal_with_keys
@@ -112,6 +112,7 @@ class NodeTask:
     loader: t.Any
     warn: t.Callable[[str], None]
     _listings: dict[str, str] = dataclasses.field(default_factory=dict)
+    _lasting_variables: dict[str, bool] = dataclasses.field(default_factory=dict)
 
     def check_role_variables(self, options: Values) -> None:
         """Validate the variables of a user's play that calls the role. The collection's playbooks do that earlier."""
@@ -121,7 +122,7 @@ class NodeTask:
                 raise RaftError(error)
             for warning in foreign_variable_warnings(self.task_vars):
                 self.warn(warning)
-            if options["state"] == "present" and "holdfast_plan" not in self.task_vars:
+            if options["state"] in ("present", "configured", "restarted") and "holdfast_plan" not in self.task_vars:
                 check_templates(self.templar, self.task_vars["inventory_hostname"], self.task_vars, BUILD.all_variables)
 
     def run(self, options: Values, task_arguments: Values) -> Values:
@@ -135,6 +136,7 @@ class NodeTask:
         if options["state"] == "previous":
             controller_inputs = {**_description(packages.described()), "adoption": self._adoption}
             return self._call({**arguments, "_given": controller_inputs})
+        self._lasting_variables = lasting_variables.of_task(self.task_vars, task_arguments, self.templar.template)
         result = self._apply(options, dict(arguments), packages)
         plans_upgrade = options["state"] == "planned" and result.get("archive_for") and result.get("previous_version")
         if plans_upgrade and not self._only_inspects(options) and packages.falls_back(result["archive_for"]):
@@ -216,7 +218,9 @@ class NodeTask:
         plugins = managed_plugins.parse(options["plugins"])
         controller_inputs["plugins"] = [list(plugin._replace(src="")) for plugin in plugins]
         controller_inputs["keeps_versions"] = self._keeps_versions
-        controller_inputs["accepts"] = self._accepted_losses(arguments)
+        controller_inputs["accepts"] = list(self._plan.get("judged_losses", ()))
+        controller_inputs["variables"] = self._lasting_variables
+        controller_inputs["has_own_options"] = ROLE_TASK not in self.task_vars
         controller_inputs["overrides"] = overridden_checks(self._run_variables())
         self._check_scheme(options, controller_inputs["tls"])
         arguments.update(
@@ -268,15 +272,6 @@ class NodeTask:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest}
-
-    def _accepted_losses(self, arguments: Values) -> list[str]:
-        """Return the losses that the playbook's plan judges itself, and that of audit devices if they are given."""
-        if ROLE_TASK in self.task_vars:
-            is_default = self.task_vars.get("holdfast_node_audit") == role_defaults()["holdfast_node_audit"]
-            names_devices = not is_default or self._variable("holdfast_audit") not in (None, "")
-        else:
-            names_devices = arguments.get("audit") is not None
-        return [*self._plan.get("judged_losses", ()), *([losses.AUDIT] if names_devices else [])]
 
     def _provide_plugins(
         self, plugins: list[managed_plugins.Plugin], result: Values, cache: str, inputs: Values, needs_content: bool

@@ -13,6 +13,7 @@ import pytest
 import yaml
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import lasting
 from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.release import Release
 from ansible_collections.holdfast.raft.plugins.modules.holdfast_node import SPEC
 from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.package import Package
@@ -309,35 +310,58 @@ def test_a_users_play_asks_the_other_servers_for_the_time(tmp_path, other_offset
             run(task, **options)
 
 
-def accepted_losses(arguments, **variables):
+def controller_inputs(arguments, **variables):
     task = new_task(**variables)
     run(task, **arguments)
-    return task.host.execute.call_args.args[0]["_given"]["accepts"]
+    return task.host.execute.call_args.args[0]["_given"]
 
 
-ROLE = {ROLE_TASK: True, "holdfast_node_audit": role_defaults()["holdfast_node_audit"]}
+ROLE = {ROLE_TASK: True, **role_defaults()}
+NAMES = "holdfast_pki_subject_alt_names"
+SERVER_NAME = "holdfast_tls_server_name"
 
 
 @pytest.mark.parametrize(
-    ("arguments", "variables", "expected"),
+    ("variables", "expected"),
     [
-        ({"audit": "[]"}, ROLE, []),
-        ({"audit": "[]"}, {**ROLE, "holdfast_audit": None}, []),
-        ({"audit": "[]"}, {**ROLE, "holdfast_audit": ""}, []),
-        ({"audit": "[]"}, {**ROLE, "holdfast_audit": []}, ["audit"]),
-        ({"audit": "[]"}, {**ROLE, "holdfast_node_audit": []}, ["audit"]),
-        ({}, {"holdfast_audit": []}, []),  # The module does not read that variable.
-        ({"audit": "[]"}, {}, ["audit"]),
-        ({}, {"holdfast_plan": {"judged_losses": ["other_ca"]}}, []),  # An imported playbook has left its plan.
+        ({}, {}),
+        ({"holdfast_node_log_level": "debug"}, {}),
+        ({"holdfast_audit": None}, {}),
+        ({"holdfast_audit": ""}, {}),
+        ({"holdfast_node_audit": []}, {"holdfast_audit": False}),
+        ({"holdfast_node_service_environment": {"A": "b"}}, {"holdfast_environment": True}),
+        ({"holdfast_node_settings": "{}"}, {"holdfast_node_settings": False}),
+        ({"holdfast_node_hcl": "ui = true"}, {"holdfast_node_hcl": True}),
+        ({"holdfast_firewall": "no"}, {"holdfast_firewall": True}),
+        ({"holdfast_node_non_voter": "true"}, {"holdfast_node_non_voter": True}),
+        ({"holdfast_active_zone": "east"}, {"holdfast_active_zone": True, "holdfast_node_non_voter": False}),
+        ({"holdfast_seal": {"static": {}}}, {"holdfast_seal": True}),
+        ({"holdfast_seal": {"static": {"disabled": True}}}, {"holdfast_seal": False}),
+        ({SERVER_NAME: "bao.example.com"}, {SERVER_NAME: True}),
+        ({SERVER_NAME: "localhost"}, {SERVER_NAME: False}),
+        ({SERVER_NAME: "bao.example.com", NAMES: ["DNS:*.example.com"]}, {SERVER_NAME: False, NAMES: True}),
     ],
 )
-def test_a_users_play_accepts_only_the_loss_of_audit_devices_that_it_has_emptied(arguments, variables, expected):
-    assert accepted_losses(arguments, **variables) == expected
+def test_the_role_tells_set_empty_and_undefined_variables_apart(variables, expected):
+    assert controller_inputs({}, **{**ROLE, **variables})["variables"] == expected
 
 
-@pytest.mark.parametrize("playbook", ["build", "grow", "upgrade", "rolling_restart", "recover_quorum", "rekey"])
-def test_no_playbook_accepts_the_loss_of_audit_devices_for_a_missing_variable(playbook):
-    plan = {"playbook": playbook, "judged_losses": find_playbook(playbook).all_judged_losses}
-    variables = {**ROLE, "_hf_member": {}, "holdfast_plan": plan}
-    assert "audit" not in accepted_losses({"state": "planned"}, **variables)
-    assert "audit" in accepted_losses({"state": "planned"}, **variables, holdfast_audit=[])
+@pytest.mark.parametrize("name", lasting.VARIABLES)
+def test_the_printed_value_removes_a_setting(name):
+    variables = yaml.safe_load(lasting.removal([name]).strip("`"))
+    assert controller_inputs({}, **{**ROLE, **variables})["variables"] == {name: False}
+
+
+def test_the_module_alone_reads_its_options():
+    arguments = {"audit": "[]", "settings": {"ui": True}}
+    states = controller_inputs(arguments, holdfast_environment={})["variables"]
+    assert states == {"holdfast_audit": False, "holdfast_node_settings": True}
+
+
+def test_a_users_play_accepts_no_loss_from_the_plan_of_an_imported_playbook():
+    assert controller_inputs({}, holdfast_plan={"judged_losses": ["other_ca"]})["accepts"] == []
+
+
+@pytest.mark.parametrize("playbook", ["build", "grow", "upgrade", "rolling_restart", "rotate_certificates", "rekey"])
+def test_a_playbook_that_writes_the_files_accepts_no_missing_variable_but_the_seal(playbook):
+    assert set(find_playbook(playbook).all_judged_losses) & set(lasting.VARIABLES) <= {lasting.SEAL}
