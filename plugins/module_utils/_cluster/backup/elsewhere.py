@@ -13,7 +13,8 @@ import dataclasses
 import typing as t
 
 from ..._base.errors import Refused
-from .names import CHECKSUM, SnapshotName
+from .choice import time_limit
+from .names import CHECKSUM, SnapshotName, complete
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,10 +41,12 @@ class Elsewhere:
         if self.unlisted and not files:
             raise Refused(f"no snapshot was found, but a host that cannot be listed may have some ({self._reasons()})")
 
-    def check_newest(self, chosen: SnapshotName, files: t.Collection[str], now: float, wanted: str) -> None:
+    def check_newest(
+        self, chosen: SnapshotName, files: t.Collection[str], now: float, wanted: str, up_to: str = ""
+    ) -> None:
         """Raise Refused if a newer snapshot than `chosen` is missing among `files`, or may be.
 
-        `wanted` is as for `choice.choose`.
+        `wanted` and `up_to` are as for `choice.choose`.
         """
         if wanted == chosen.file:
             return
@@ -53,10 +56,11 @@ class Elsewhere:
         if recorded and wanted == chosen.history != recorded.history:
             recorded = None
         hosts = self._reasons()
-        if recorded and recorded.time > chosen.time and not _is_complete(recorded, files):
+        is_missing = recorded is not None and recorded.time > chosen.time and not _is_complete(recorded, files)
+        if is_missing and not _has_later(chosen, files, now, time_limit(up_to or wanted)):
             where = f"It may be on a host that cannot be listed ({hosts})" if hosts else "A mount may be missing"
             raise Refused(
-                f"the cluster's record names {recorded.file}, but the newest that was found is {chosen.file}. {where}"
+                f"the cluster's record names {self.recorded}, but the newest that was found is {chosen.file}. {where}"
             )
         # A new leader writes the newest of its own directory into the record. Only `begun` never goes back.
         is_confirmed = recorded is not None and recorded.stem == chosen.stem and 0 < self.begun <= chosen.time
@@ -77,3 +81,9 @@ class Elsewhere:
 
 def _is_complete(name: SnapshotName, files: t.Collection[str]) -> bool:
     return name.file in files and name.file + CHECKSUM in files
+
+
+def _has_later(chosen: SnapshotName, files: t.Collection[str], now: float, limit: float) -> bool:
+    """Return whether the files reach beyond the wanted time, so that a missing newer one is of no use."""
+    later = [name for name in complete(files, chosen.cluster, now) if name.time > limit]
+    return any((name.cluster_id, name.history) == (chosen.cluster_id, chosen.history) for name in later)

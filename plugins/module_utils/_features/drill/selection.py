@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base import times
 from ..._base.errors import RaftError, Refused
 from ..._cluster.backup import choice, history, names
 from ..._cluster.backup.elsewhere import Elsewhere
@@ -30,8 +31,8 @@ class Selection(t.NamedTuple):
     name: SnapshotName
     size: int
     others: t.Mapping[str, int]
-    is_named: bool = False  # The operator asked for this very file.
-    older: t.Sequence[str] = ()  # Otherwise the snapshots that led to it, newest first.
+    may_be_old: bool = False  # The operator asked for this very file, or for a time.
+    older: t.Sequence[str] = ()  # Unless it was named, the snapshots that led to it, newest first.
     history_warnings: t.Sequence[str] = ()
 
     @classmethod
@@ -62,7 +63,7 @@ class Selection(t.NamedTuple):
             request = (running or choice.LATEST) if is_latest else wanted
             elsewhere.check_any_was_found(files)
             name = choice.choose(files, cluster, request, now, running, lineage=lineage, up_to=wanted)
-            elsewhere.check_newest(name, files, now, request)
+            elsewhere.check_newest(name, files, now, request, up_to=wanted)
         except Refused as exc:
             advice = f"Name a time, a cluster ID or a file in {VARIABLE}" if stored else "Store a snapshot first"
             raise RaftError(f"in {place}, {exc}. {advice}") from None
@@ -91,7 +92,7 @@ class Selection(t.NamedTuple):
                 if snapshot.cluster_id != name.cluster_id and not snapshot.is_replaced(files):
                     newest_of_others[snapshot.cluster_id] = snapshot.file
         other_sizes = {file: files[file] for file in newest_of_others.values()}
-        return cls(name, files[name.file], other_sizes, is_named, older, warnings)
+        return cls(name, files[name.file], other_sizes, is_named or times.is_meant(wanted), older, warnings)
 
     @property
     def warnings(self) -> list[str]:
@@ -118,7 +119,7 @@ class Selection(t.NamedTuple):
         `every` is the schedule's interval. `begun` is the time in the job's record inside the snapshot, if that could
         be read.
         """
-        if not self.is_named and now - self.name.time > OVERDUE_INTERVALS * every:
+        if not self.may_be_old and now - self.name.time > OVERDUE_INTERVALS * every:
             raise RaftError(
                 f"the newest snapshot is overdue: it is {duration(int(now) - self.name.time)} old, and one is due "
                 f"every {duration(every)}. Run the playbook status for the cause"

@@ -7,11 +7,9 @@
 from __future__ import annotations
 
 import dataclasses
-import datetime
 import re
 import typing as t
 
-from ..._base import times
 from ..._base.errors import RaftError
 
 POLICIES = "sys/policies/acl/"
@@ -82,21 +80,6 @@ def _path(raw_path: object, variable: str) -> str:
             f"{variable} has {path}, but only KV secrets, KV mounts and policies can be recovered, such as {EXAMPLES}"
         )
     return path
-
-
-def parse_time(timestamp: str) -> int:
-    """Return holdfast_items_before as a Unix time, or 0 if it is empty. A time without a zone is in UTC."""
-    if not timestamp.strip():
-        return 0
-    try:
-        moment = times.parse(timestamp)
-    except ValueError:
-        raise RaftError(
-            f"holdfast_items_before must be a time such as 2026-03-01T14:30Z or 2026-03-01T15:30+01:00, not {timestamp}"
-        ) from None
-    if moment.tzinfo is None:
-        moment = moment.replace(tzinfo=datetime.timezone.utc)
-    return max(1, int(moment.timestamp()))
 
 
 def mount_of(mounts: t.Iterable[str], path: str) -> str:

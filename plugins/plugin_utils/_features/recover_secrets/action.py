@@ -15,13 +15,14 @@ from ....module_utils._features.configure.mounts import read_table
 from ....module_utils._features.recover_secrets import report
 from ....module_utils._features.recover_secrets.journal import Journal
 from ....module_utils._features.recover_secrets.live import LiveCluster
-from ....module_utils._features.recover_secrets.names import Wanted, parse_time
+from ....module_utils._features.recover_secrets.names import Wanted
 from ....module_utils._features.recover_secrets.objects import DELETED, FAILED, MISSING, Recoverable
 from ....module_utils._features.recover_secrets.recovery import Recovery
 from ..._actions.controller import Values
 from ..._ansible.result_channel import warning_line
 from ..._plan.inventory.values import RunVariables
 from ..drill import inputs
+from . import rules
 from .snapshot_search import Snapshot
 
 MAX_FAILED_NAMES = 10
@@ -47,7 +48,7 @@ class RecoveryTask:
         overwrite = variables.flag("holdfast_items_overwrite")
         journal = Journal(variables.value("holdfast_plan")["home"], wanted)
         read_table(live.leader)  # A wrong token fails here, before the long search.
-        before = parse_time(variables.text("holdfast_items_before"))
+        before = rules.time_limit(variables)
         if journal.before and not before:
             self.display.display(
                 f"Snapshots after that of an interrupted run are not searched. To start again, delete {journal.path}"

@@ -6,14 +6,14 @@
 
 from __future__ import annotations
 
-from ....module_utils._features.recover_secrets.names import parse_time
 from ..._plan.modules import RunModule
 from ..._plan.run_inputs import RunInputs
 from ..drill.plan import DrillPlan
 from ..drill.steps import plan_sandbox
+from .rules import time_limit
 
 
 def plan_recovery(inputs: RunInputs, run_module: RunModule, plan: DrillPlan) -> DrillPlan:
     """Plan the recovery of items. A snapshot that the workflow has just saved would lack a deleted secret."""
-    before = parse_time(inputs.variables.text("holdfast_items_before"))
+    before = time_limit(inputs.variables)
     return plan_sandbox(inputs, run_module, plan, workflow_snapshot="", before=before)

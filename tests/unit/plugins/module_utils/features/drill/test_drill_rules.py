@@ -87,6 +87,7 @@ def test_a_dead_clusters_only_snapshot_is_taken() -> None:
 def test_only_the_newest_snapshot_can_be_overdue() -> None:
     selected(LOST.cluster_id).check_schedule(450, LOST.time, NOW)
     selected(LOST.file).check_schedule(449, LOST.time, NOW)
+    selected(f"@{LOST.time}", running=LOST.cluster_id).check_schedule(449, LOST.time, NOW)
     with pytest.raises(RaftError, match="overdue: it is 15 min old"):
         selected(LOST.cluster_id).check_schedule(449, LOST.time, NOW)
 

@@ -148,6 +148,32 @@ def test_a_second_fork_follows_the_first_also_after_that_is_removed(world, old):
     assert world.choose() == newest
 
 
+def test_the_running_cluster_is_no_other_side_of_its_own_past(world, old):
+    def other_sides(file):
+        lineage = history.parse(recovered.record.lineage)
+        return list(choice.passed_over(world.files, SnapshotName.parse(file), world.now, ID, lineage))
+
+    before_recovery = old.record.file
+    recovered = world.recover(old)
+    after_recovery = world.store(old)
+    of_recovered = world.store(recovered)
+    assert (other_sides(before_recovery), other_sides(after_recovery)) == ([], [of_recovered])
+
+
+def test_a_time_does_not_hide_that_the_old_side_went_on(world, old):
+    earlier, of_old = f"@{world.now}", old.record.file
+    rehearsal = world.recover(old)
+    of_rehearsal = world.store(rehearsal)
+    wanted = f"@{world.now + 60}"
+    world.store(rehearsal, keep=5)
+    assert world.choose(wanted) == of_rehearsal
+
+    world.store(old)
+    with pytest.raises(Refused, match="ambiguous"):
+        world.choose(wanted)
+    assert world.choose(earlier) == of_old
+
+
 @pytest.mark.parametrize("wanted", ["latest", ID])
 def test_siblings_are_refused_with_their_ids(world, old, wanted):
     east, west = world.recover(old), world.recover(old)

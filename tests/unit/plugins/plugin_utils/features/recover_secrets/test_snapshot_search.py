@@ -13,12 +13,14 @@ from ansible_collections.holdfast.raft.plugins.module_utils._cluster.backup.name
 from ansible_collections.holdfast.raft.plugins.module_utils._features.drill.selection import Selection
 from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets import transfer
 from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.journal import Journal
-from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted, parse_time
+from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.names import Wanted
 from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_secrets.report import time_limit
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets import rules
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.recover_secrets.snapshot_search import (
     Snapshot,
     search,
 )
+from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.values import RunVariables
 
 CONTENTS = {
     "has": {"secrets": {"a/b": {"versions": {"1": "{}"}, "created": {"1": "Monday"}}}},
@@ -64,33 +66,15 @@ def test_invalid_items(items, to, message):
         Wanted.parse(items, to)
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        "1970-01-02",
-        "1970-01-02T00:00Z",
-        "1970-01-02 01:00:00+01:00",
-        "1970-01-02 00:00:00 UTC",
-        "19700102",
-        "19700102T000000Z",
-        "19700102T0130+0130",
-        "1970-01-01T23:00-01",
-        "1970-01-02T00:00:00.123456789Z",
-    ],
-)
-def test_times(text):
-    assert parse_time(text) == 86400
+def test_the_report_shows_the_time_with_its_minutes():
+    before = rules.time_limit(RunVariables({"holdfast_items_before": "1970-01-02T15.30+01:00"}))
+    assert "before 1970-01-02 14:30:00 UTC" in time_limit(before)
 
 
-@pytest.mark.parametrize("text", ["1970-01-02 14.30", "1970-01-02T15.30+01:00", "1970-01-02T14:30:00.30Z"])
-def test_the_report_shows_the_time_with_its_minutes(text):
-    assert "before 1970-01-02 14:30:00 UTC" in time_limit(parse_time(text))
-
-
-@pytest.mark.parametrize("text", ["1970-01-02 14.5", "1970-01-02 14,30"])
-def test_a_fraction_of_an_hour_is_refused(text):
-    with pytest.raises(RaftError, match="must be a time such as"):
-        parse_time(text)
+@pytest.mark.parametrize("text", ["2026-03-01T09:30", "2026-03-01", "yesterday"])
+def test_a_time_without_a_zone_is_refused(text):
+    with pytest.raises(RaftError, match=f"holdfast_items_before: {text}"):
+        rules.time_limit(RunVariables({"holdfast_items_before": text}))
 
 
 def test_a_time_selects_among_the_running_clusters_snapshots():

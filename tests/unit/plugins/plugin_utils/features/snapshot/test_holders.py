@@ -117,6 +117,13 @@ def test_latest_is_refused_if_a_newer_snapshot_may_exist(choose, listings, answe
         choose(dict(zip(("n1", "n2", "n3"), listings)), answers=answers)
 
 
+def test_a_time_needs_no_missing_snapshot_from_after_a_later_one(choose):
+    listings = dict.fromkeys(("n1", "n2", "n3"), has(OLD, MIDDLE))
+    assert choose(listings, "2020-01-01T12:00Z", record(NEW))[1] == OLD
+    with pytest.raises(RaftError, match=f"record names {NEW}"):
+        choose(listings, "2020-01-02T12:00Z", record(NEW))
+
+
 def test_a_chosen_host_does_not_drill_with_its_older_snapshot():
     with pytest.raises(RaftError, match=f"only n2 has {NEW}"):
         opened("drill", {"n1": has(OLD), "n2": has(NEW), "n3": has()}, holdfast_drill_host="n1")
