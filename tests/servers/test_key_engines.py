@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from framework import ROOT
 from framework.configurations import apply, entry, settles
-from framework.products import PRODUCTS
+from framework.products import LIVE, PRODUCTS
 from framework.single_server import HOLDFAST, SingleServer
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import ApiError, RaftError
@@ -265,3 +265,27 @@ def test_a_restore_names_what_it_undoes(server, said, tmp_path):
     blind = server.token_with(policy("restore").replace('"read", "update"', '"update"'))
     restore(True, token=blind, backup=False, force=True, take_over=True)
     assert "it is unknown which revocations" in " ".join(said)
+
+
+if LIVE:  # holdfast has no database engine.
+
+    @pytest.mark.live
+    @pytest.mark.parametrize("running", [LIVE], indirect=True, ids=["live"])
+    def test_a_restore_names_the_database_passwords_that_it_loses(running, said, tmp_path):
+        def connect(name, password):
+            url = "postgresql://{{username}}:{{password}}@127.0.0.1:1/postgres"
+            account = {"username": name, "password": password, "verify_connection": False}
+            body = {"plugin_name": "postgresql-database-plugin", "connection_url": url, **account}
+            running.request("POST", f"db/config/{name}", body).raise_for_status()
+
+        running.call("sys/mounts/db", type="database")
+        for name in ("billing", "archive"):
+            connect(name, "first-password")
+        run_module(raft_snapshot.main, running.options(path=tmp_path / "a.snap"))
+        connect("billing", "second-password")
+        connect("archive", "first-password")
+        options = running.options(path=tmp_path / "a.snap", state="restored", cluster_shares_file=running.keys)
+        run_module(raft_snapshot.main, options, True)
+        running.call("sys/mounts/db", "DELETE")
+        assert "passwords in db/: the connection billing." in " ".join(said)
+        assert "-password" not in " ".join(said)

@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The revocations, CAs and transit key versions that a restore undoes. This module does no I/O.
+"""The revocations, CAs, transit key versions and database passwords that a restore undoes. This module does no I/O.
 
 The names of records show revocations and new keys. Versions, revoked issuers and the paths of mounts need the unseal
 keys.
@@ -26,8 +26,9 @@ NAMESPACE = re.compile(rb"(namespaces/[^/]+/)?core/namespaces/[^/]+")
 MOUNT_DATA = re.compile(rb"(?:namespaces/[^/]+/)?logical/([0-9a-f-]{36})/")
 RECORD = re.compile(
     rb"(?:namespaces/[^/]+/)?logical/(?P<mount>[^/]+)/"
-    rb"(?P<kind>revoked(?=/[0-9a-f:-]+$)|policy|archive|config/issuer|config(?=/ca_private_key$))/(?P<name>[^/]+)"
+    rb"(?P<kind>revoked(?=/[0-9a-f:-]+$)|policy|archive|config/issuer|config|static-role)/(?P<name>[^/]+)"
 )
+SSH_CA = "ca_private_key"
 MAX_NAMES = 50  # In a message.
 UNKNOWN = (
     "it is unknown which revocations of certificates and which transit key versions the restore undoes, because {}. If "
@@ -38,7 +39,7 @@ MountTable = dict[str, t.Mapping[str, t.Any]]  # by UUID
 
 
 class KeyRecords(SnapshotContents):
-    """The mount tables, and the records of PKI, SSH and transit mounts, in one state.
+    """The mount tables, and the records of PKI, SSH, transit and database mounts, in one state.
 
     `mounts` has those records' storage keys by mount UUID, kind and name. `used_mounts` has the UUID of every mount
     with data.
@@ -58,7 +59,7 @@ class KeyRecords(SnapshotContents):
         if super()._keeps(key) or ANY_MOUNT_TABLE.fullmatch(key) or NAMESPACE.fullmatch(key):
             return True
         match = RECORD.fullmatch(key)
-        return match is not None and match["kind"] in (b"policy", b"config/issuer", b"config")
+        return match is not None and match["kind"] not in (b"revoked", b"archive")
 
     def entry(self, key: bytes, value: bytes) -> None:
         if data := MOUNT_DATA.match(key):
@@ -147,9 +148,16 @@ class Losses:
 def compare(present: KeyRecords, restored: KeyRecords) -> Losses:
     """Return what is lost if the state `restored` replaces `present`."""
     losses = Losses()
-    table = present.table()
+    table = present.all_mounts()
     for uuid, records in sorted(present.mounts.items()):
         mount = table.get(uuid, {})
+        if mount.get("type") == "database":
+            losses.add(
+                f"loses database passwords in {mount['path']}",
+                _lost_passwords(records, present, restored),
+                "A connection then needs a new password from the database's administrator, and a static role needs a "
+                "rotation. See 'Credentials in other systems' in docs/operate/backup-and-restore.md",
+            )
         if mount and mount.get("type") not in ("pki", "ssh", "transit"):
             continue
         path = mount.get("path") or f"the mount with the UUID {uuid}"
@@ -162,7 +170,8 @@ def compare(present: KeyRecords, restored: KeyRecords) -> Losses:
             "the snapshot",
         )
         ca_losses: list[str] = []
-        for name, key in {**records["config/issuer"], **records["config"]}.items():
+        ssh_cas = {name: key for name, key in records["config"].items() if name == SSH_CA}
+        for name, key in {**records["config/issuer"], **ssh_cas}.items():
             ca_losses += _ca(name, key, present, restored)
         losses.add(
             f"undoes changes of CAs in {path}",
@@ -183,6 +192,21 @@ def compare(present: KeyRecords, restored: KeyRecords) -> Losses:
     return losses
 
 
+def _lost_passwords(records: t.Mapping[str, dict[str, bytes]], present: KeyRecords, restored: KeyRecords) -> list[str]:
+    """Name the connections and static roles of a database mount whose present password the other state lacks."""
+    lost = []
+    for kind, field, label in (
+        ("config", "connection_details", "the connection"),
+        ("static-role", "static_account", "the static role"),
+    ):
+        for name, key in sorted(records[kind].items()):
+            current = present.read(key).get(field) or {}
+            earlier = restored.read(key).get(field) or {}
+            if any(current.get(secret) != earlier.get(secret) for secret in ("password", "private_key")):
+                lost.append(f"{label} {name}")
+    return lost
+
+
 def _serials(state: KeyRecords, mount: str) -> set[str]:
     return {name.replace("-", ":") for name in state.mounts[mount]["revoked"]}
 
@@ -191,7 +215,7 @@ def _ca(name: str, key: bytes, present: KeyRecords, restored: KeyRecords) -> t.I
     """Describe what a restore does to an issuer or an SSH CA."""
     current = present.read(key)
     earlier = restored.read(key)
-    label = "the SSH CA" if name == "ca_private_key" else f"the issuer {current.get('name') or name}"
+    label = "the SSH CA" if name == SSH_CA else f"the issuer {current.get('name') or name}"
     is_replaced = current and earlier and current.get("key") != earlier.get("key")
     if is_replaced or not restored.encrypted(key):
         yield f"{label} is lost"
