@@ -18,7 +18,6 @@ import os
 import typing as t
 
 from ansible.module_utils.basic import AnsibleModule
-from ansible.module_utils.common.validation import check_type_jsonarg
 
 Spec = t.Mapping[str, t.Mapping[str, t.Any]]
 EMPTY = ("{}", "[]")
@@ -76,8 +75,9 @@ class MaskingModule(AnsibleModule):  # type: ignore[misc]  # ansible-core has no
             self.params.clear()
             self.fail_json(msg=error)
         for name in _json_secrets(spec):
-            if isinstance(self.params.get(name), (str, list, dict)):
-                self.params[name] = check_type_jsonarg(self.params[name])
+            value = self.params.get(name)
+            if isinstance(value, (str, list, dict)):
+                self.params[name] = value.strip() if isinstance(value, str) else json.dumps(value)
         empty_names = [name for name, option in spec.items() if self.params.get(name, option.get("default")) in EMPTY]
         self.argument_spec = _unmasked(spec, empty_names)
 
