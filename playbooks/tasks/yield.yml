@@ -10,13 +10,11 @@
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_stepped
   when:
-    - holdfast_plan.members | length > 1
+    - holdfast_plan.voters != [inventory_hostname]
     # The restart check has just named the leader, unless it had to wait for the lock.
     - _hf_gate.leader | default('') in ['', _hf_member.node_id]
       or 'waited' in _hf_restart_lock.stdout | default('waited')
 
 - name: Take the restart lock on the new leader
   ansible.builtin.include_tasks: gate.yml
-  when:
-    - holdfast_plan.members | length > 1
-    - _hf_stepped is changed
+  when: _hf_stepped is changed

@@ -15,6 +15,7 @@ import pytest
 from framework import ROOT
 
 from tools import checkout
+from tools.local_cluster import stop
 from tools.release import artefact
 
 PLAYBOOKS = sorted(path.stem for path in (ROOT / "playbooks").glob("*.yml"))
@@ -171,6 +172,25 @@ def test_no_name_in_the_inventory_blocks_an_urgent_playbook(repository):
         assert "did you mean holdfast_group?" in output
         repository.set_variables(holdfast_node_settings="{{ {'max_lease_tll': 1} }}")
         assert "did you mean max_lease_ttl?" in repository.site("build", fails=True)
+    finally:
+        repository.set_variables()
+
+
+@pytest.mark.gate
+def test_no_name_in_the_inventory_blocks_a_recovery(repository):
+    def run(playbook, *variables):
+        options = " ".join(f"-e holdfast_{variable}" for variable in variables)
+        return repository.shell(f"ansible-playbook holdfast.raft.{playbook} {options}")
+
+    snapshot = f"snapshot_file={repository.directory}/recovery.snap"
+    run("build")
+    run("snapshot", snapshot)
+    repository.set_variables(holdfast_api_addr="https://vault.example.com")
+    try:
+        assert "holdfast_api_addr" in run("restore", snapshot)
+        stop(repository.directory / "cluster", "n1")
+        shutil.rmtree(repository.directory / "cluster" / "lib")
+        assert "is healthy" in run("rebuild", snapshot, "confirm=holdfast")
     finally:
         repository.set_variables()
 

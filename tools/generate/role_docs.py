@@ -57,7 +57,7 @@ The playbooks reject a wrong type before they change anything.
 They and the roles also reject a misspelt key in one of our dictionaries, and a misspelt name.
 A name is misspelt if no template uses it, and it differs from one of ours only by one typing error, by underscores,
 or by `node_` or `pki_`.
-`status`, `unseal`, `seal` and `snapshot` only warn of a name in the inventory.
+`status`, `unseal`, `seal`, `snapshot`, `restore`, `rebuild` and `recover_quorum` only warn of a name in the inventory.
 Any other unused name that starts with `holdfast_` causes a warning, or stops the run if it is given with `-e`.
 For the order in which token sources apply, see
 [Tokens and policies](operate/tokens-and-policies.md#where-the-playbooks-find-the-token).

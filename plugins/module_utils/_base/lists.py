@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""Clean-up of the whitespace in options.
+"""Clean-up of the whitespace and the brackets in options.
 
 Ansible splits the string "n4, n5" at the comma, but keeps the space. YAML's `>` leaves a final line break.
 """
@@ -24,6 +24,13 @@ CONTENT_SUFFIXES = ("_content", "hcl", "policy")
 # the suffixes of options that name something that may already exist under exactly that name
 NAME_SUFFIXES = ("common_name", "cluster_name", "instance", "table")
 URL_OPTIONS = ("url", "cluster_url", "peers")
+
+
+def without_brackets(text: str) -> str:
+    """Return `a, b` for a list such as `[a, "b"]`, which an INI inventory and `-e NAME=VALUE` leave as text."""
+    if match := re.fullmatch(r"\s*\[([^][]*)\]\s*", text):
+        return ", ".join(item.strip().strip("'\"") for item in match[1].split(","))
+    return text
 
 
 def tidy(params: t.MutableMapping[str, t.Any], spec: t.Mapping[str, t.Mapping[str, t.Any]]) -> None:

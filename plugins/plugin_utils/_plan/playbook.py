@@ -127,6 +127,11 @@ class Playbook(t.Generic[InputsT]):
         return self.name in ("seal", "snapshot", "status", "unseal")
 
     @property
+    def recovers(self) -> bool:
+        """Return whether the playbook brings back a cluster or its data. No name in the inventory blocks it."""
+        return self.name in ("rebuild", "recover_quorum", "restore")
+
+    @property
     def needs_all_hosts(self) -> bool:
         """Return whether the playbook, or one that it includes, refuses every --limit that leaves out a server."""
         if self.limit_error or self.has_limit_rule:

@@ -169,6 +169,11 @@ class RunInputs:
         """Return the hosts named in holdfast_remove."""
         return self.variables.names("holdfast_remove")
 
+    @property
+    def is_in_rebuild(self) -> bool:
+        """Return whether the playbook rebuild has imported this one."""
+        return self.variables.flag("_hf_rebuilt") or self.variables.has("_hf_replaced")
+
     @functools.cached_property
     def wanted(self) -> list[str]:
         """Return the hosts that should be members of the cluster."""
@@ -399,7 +404,8 @@ class RunInputs:
 
         `node_ids` maps a host to its actual node ID in the cluster, if that differs from the inventory.
         """
-        entries: Plan = {"members": {}, "url_of": {}, "host_of": {}}
+        voters = [host for host, member in self.members.items() if not member.non_voter]
+        entries: Plan = {"members": {}, "voters": voters, "url_of": {}, "host_of": {}}
         for host, member in self.members.items():
             node_id = node_ids.get(host, member.node_id)
             entries["members"][host] = self.entry(member, node_id)

@@ -42,7 +42,7 @@ class TaskVariables:
         """Warn about ignored variables.
 
         Raise RaftError if one is misspelt, invalid or misplaced, or if one in `names` cannot be templated for a host.
-        An urgent playbook only warns of a name in the inventory, and of a misplaced one.
+        A recovery only warns of a name in the inventory, and an urgent playbook also of a misplaced one.
         """
         hostvars = self.values["hostvars"]
         run_variables = {**self.import_variables, **run_state.extra_variables(self.loader)}
@@ -55,13 +55,15 @@ class TaskVariables:
 
         # The run also reads the variables of hosts that are not in its play.
         hosts = [*inputs.groups[inputs.group], *inputs.leavers, *inputs.groups.get(inputs.old_group, ())]
+        is_emergency = inputs.playbook.is_urgent or inputs.playbook.recovers or inputs.is_in_rebuild
         for host, variables in self._of_hosts(hosts):
             errors = host_errors(variables, of_all_hosts(hostvars))
-            if errors and not inputs.playbook.is_urgent:
+            if errors and not is_emergency:
                 raise RaftError(f"the variables of the host {host}: {refusal(errors)}")
             if inputs.playbook.is_urgent:
-                for warning in [*errors, *role_only_errors(run_state.raw_variables(hostvars, host))]:
-                    self.warn(warning)
+                errors += role_only_errors(run_state.raw_variables(hostvars, host))
+            for warning in errors:
+                self.warn(warning)
         ignored = import_warnings(self.import_variables, (variables for _host, variables in self._of_hosts(hosts)))
         if ignored and not inputs.playbook.is_urgent:
             raise RaftError(refusal(ignored))

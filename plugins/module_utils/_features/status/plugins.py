@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import typing as t
 
+from ..._base.managed_plugins import FILE_PREFIX
 from ..._base.results import Obstacle, PluginTrial
 from ..._base.text import shortened
 from .evidence import Evidence, ServerFacts
@@ -64,14 +65,16 @@ def _from_obstacles(server: ServerFacts, consequence: str, obstacles: t.Sequence
 
 def _lacks(evidence: Evidence, server: ServerFacts, checksum: str) -> bool:
     """Return whether a host lacks a plugin that others have, or has it only under another name than the leader."""
-    if checksum not in server.report.next_start["plugins"]:
-        return checksum in _installed(evidence)
     leader_trial = _leader_trial(evidence)
     trial = server.report.next_start.get("plugin_trial")
-    if not leader_trial or not trial:
+    leader_files = leader_trial["files"] if leader_trial else {}
+    names = [name for name, leader_checksum in leader_files.items() if leader_checksum == checksum]
+    # For holdfast_plugins, each host has the build for its processor, and a new leader registers its own checksum.
+    if trial and any(name.startswith(FILE_PREFIX) and name in trial["files"] for name in names):
         return False
-    names = [name for name, leader_checksum in leader_trial["files"].items() if leader_checksum == checksum]
-    return bool(names) and all(trial["files"].get(name) != checksum for name in names)
+    if checksum not in server.report.next_start["plugins"]:
+        return checksum in _installed(evidence)
+    return bool(trial and names and all(trial["files"].get(name) != checksum for name in names))
 
 
 def _needed(evidence: Evidence) -> dict[str, str]:

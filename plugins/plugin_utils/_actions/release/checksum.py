@@ -32,6 +32,8 @@ def parse(checksum: str) -> tuple[str, str]:
 
 
 def _parse(checksum: str) -> tuple[str, str]:
+    if re.fullmatch("[0-9a-fA-F]{64}", checksum.strip()):  # As sha256sum prints it.
+        return "sha256", checksum.strip().lower()
     algorithm, _colon, value = checksum.strip().partition(":")
     algorithm = algorithm.lower()
     if algorithm not in hashlib.algorithms_available or algorithm.startswith("shake"):

@@ -171,8 +171,7 @@ def _may_repair(inputs: RunInputs, plan: Plan, server: ServerFacts, finding: Fin
 
 def _refuses(inputs: RunInputs) -> bool:
     """Return whether the run is planned maintenance. Runs that repair an outage or an expiry only warn."""
-    is_rebuild = inputs.variables.flag("_hf_rebuilt") or inputs.variables.has("_hf_replaced")
-    return overrides.TAKEOVER in inputs.playbook.overrides and not is_rebuild
+    return overrides.TAKEOVER in inputs.playbook.overrides and not inputs.is_in_rebuild
 
 
 def _refusal(findings: t.Sequence[Finding], waiting_leader: str) -> str:

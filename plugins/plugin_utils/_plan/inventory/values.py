@@ -14,7 +14,7 @@ import typing as t
 from ansible.errors import AnsibleFilterError
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ....module_utils._base.lists import UNKNOWN_HOME
+from ....module_utils._base.lists import UNKNOWN_HOME, without_brackets
 
 Variables = t.Mapping[str, t.Any]
 
@@ -34,8 +34,8 @@ def argv(value: t.Any) -> list[str]:
 
 
 def names(value: t.Any) -> list[str]:
-    """Return a list of names. A string such as "n4, n5" is split at commas and spaces."""
-    items = value.replace(",", " ").split() if isinstance(value, str) else value or []
+    """Return a list of names. A string such as "n4, n5" or "[n4, n5]" is split at commas and spaces."""
+    items = without_brackets(value).replace(",", " ").split() if isinstance(value, str) else value or []
     return [str(item).strip() for item in items if str(item).strip()]
 
 

@@ -95,6 +95,10 @@ def test_the_preflight_gets_the_facts_of_each_host() -> None:
         (None, []),
         (["n4", " n5 "], ["n4", "n5"]),
         ([], []),
+        ("[n4, n5]", ["n4", "n5"]),
+        (""" ["n4",'n5'] """, ["n4", "n5"]),
+        ("[]", []),
+        ("[::1], [::2]", ["[::1]", "[::2]"]),
     ],
 )
 def test_lists_of_names_are_parsed(value: t.Any, expected: list[str]) -> None:

@@ -126,6 +126,14 @@ def test_a_standby_needs_the_plugins_that_are_in_use(mounts, running, n3, words)
     assert all(words in finding.cause for finding in findings)
 
 
+@pytest.mark.parametrize(("version", "rules"), [("v0.2.0", []), ("v0.1.0", ["plugin_missing"])])
+def test_a_managed_plugin_may_be_built_for_another_processor(version, rules):
+    n1 = with_plugins({"holdfast-plugin-auth-ldap-v0.2.0": "1"})
+    n3 = with_plugins({f"holdfast-plugin-auth-ldap-{version}": "2"})
+    findings = diagnose(evidence("OpenBao", observed={"plugins": {"auth/ldap/": "1"}}, n1=n1, n3=n3))
+    assert [finding.rule for finding in findings] == rules
+
+
 @pytest.mark.parametrize(
     ("n2", "n3", "rules"),
     [
