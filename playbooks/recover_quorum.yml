@@ -2,7 +2,8 @@
 ---
 # Recovers a cluster that has lost its quorum for good. The server with the most up-to-date log becomes the only voter,
 # and the others join it again. Hosts that cannot be reached must be named in holdfast_remove. Every server's old data
-# stays in a folder before-recovery-TIME in its data directory.
+# stays in a folder before-recovery-TIME in its data directory. The servers keep their version, plugins and settings,
+# apart from their addresses, and the run names what is still pending.
 #
 # OpenBao and Vault need a fence against the lost servers: managed firewall rules, or another cluster port. For
 # destroyed hosts, set holdfast_override=fencing.
@@ -125,6 +126,7 @@
       when:
         - inventory_hostname in holdfast_plan.managed_hosts
         - inventory_hostname in holdfast_plan.stopping
+        - inventory_hostname in holdfast_plan.starting
 
     - name: Keep the snapshot jobs out of the old history
       ansible.builtin.import_tasks: tasks/fork_history.yml

@@ -3,6 +3,3 @@ breaking_changes:
   - >-
     holdfast_node - a server with data no longer gets another CA, an older certificate, an older OpenBao or Vault, or
     another cluster address. The error names the ``holdfast_override`` that accepts the change.
-  - >-
-    playbooks - without a leader, an older OpenBao or Vault than all servers have run is refused, unless you set
-    ``holdfast_override=older_version``.

@@ -33,3 +33,8 @@
   vars:
     # Only servers that serve no clients restart here. The others restart one at a time, below.
     holdfast_node_restart: "{{ inventory_hostname in holdfast_plan.restarting_at_once }}"
+  ignore_errors: "{{ inventory_hostname in holdfast_plan.trying }}"  # The next task repairs or repeats such a start.
+
+- name: Find out whether the servers can lead as they are installed
+  ansible.builtin.include_tasks: try_installed.yml
+  when: holdfast_plan.trying | length > 0

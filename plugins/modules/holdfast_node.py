@@ -610,6 +610,25 @@ cluster_addr:
   type: str
   sample: https://192.0.2.11:8201
   version_added: 0.5.0
+version_loss:
+  description: Private. The refusal of an older version, even if the caller has accepted that loss.
+  returned: the server has run a newer OpenBao or Vault
+  type: str
+  sample: vault1 has run OpenBao 2.7.4, and 2.6.6 may be unable to read its data.
+  version_added: 0.12.0
+keeps_files:
+  description: Private. Whether the server has kept its files, apart from what it needs in order to serve.
+  returned: in a quorum recovery, if the host has usable files
+  type: bool
+  sample: true
+  version_added: 0.12.0
+pending:
+  description: Private. The kinds of changes that a quorum recovery has not applied.
+  returned: in a quorum recovery
+  type: list
+  elements: str
+  sample: [version, plugins, settings, certificate]
+  version_added: 0.12.0
 raft_address:
   description: Private. The cluster address that the Raft data of OpenBao or Vault has for this server, or empty.
   returned: O(state) is V(planned), and the server has such data
@@ -673,6 +692,7 @@ from ..module_utils._base.results import Inspection, NetworkFacts
 from ..module_utils._features.adopt.node import AdoptingNode, ReturningNode
 from ..module_utils._features.recover_quorum.directory import DataDirectory
 from ..module_utils._features.recover_quorum.log import Unreadable
+from ..module_utils._features.recover_quorum.node import KeptNode, find_keepable
 from ..module_utils._features.upgrade.managed import check_new_version
 from ..module_utils._host.configuration import rejection
 from ..module_utils._host.installation.install_holdfast import NoPython
@@ -713,7 +733,10 @@ def run(module: AnsibleModule) -> Inspection:
         network = rules.inspect(module)
     adoption = (module.params["_given"] or {}).get("adoption", "")
     instance = Instance(module, dry=module.check_mode or state == "planned")
-    node = NODES[adoption](instance)
+    if (module.params["_given"] or {}).get("asks_what_stays"):
+        return find_keepable(instance)
+    keeps_files = (module.params["_given"] or {}).get("keeps_files")
+    node = KeptNode(instance) if keeps_files else NODES[adoption](instance)
     period = (module.params["_given"] or {}).get("certificate_period")
     if period and tls_files.would_install_invalid(instance, period):
         return {"changed": False, "needs_clock_check": True, "time": time.time()}

@@ -48,6 +48,10 @@ class Plan(t.TypedDict, total=False):
     builds: bool  # The playbook runs the plays of build.yml.
     policies: list[str]  # those that the playbook's token needs
     judged_losses: list[str]  # the losses that holdfast_node need not refuse
+    accepted_losses: list[str]  # those that the plan has accepted, because it knows more than one host
+    keeping_programs: list[str]  # the hosts that keep their version and plugins, because no leader can check others
+    keeping_files: list[str]  # the hosts that keep their settings too, apart from what they need in order to serve
+    is_repair: bool  # The installed servers cannot lead, so all get the inventory at once.
     overridable: list[str]  # the names of the playbook's own checks
     name: str  # the cluster's name
     group: str  # the cluster's inventory group

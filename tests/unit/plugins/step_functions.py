@@ -24,7 +24,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import La
 NAMES = {"read_cluster": "raft_info", "read_statuses": "statuses"}
 HOST = {
     **dict.fromkeys(("non_voter", "present", "running", "state", "restart", "new_defaults"), False),
-    **dict.fromkeys(("installation", "ca", "certificate", "tls_cert", "tls_key"), ""),
+    **dict.fromkeys(("ca", "certificate", "tls_cert", "tls_key"), ""),
     "seal": {},
     "audit_blocks": {},
 }

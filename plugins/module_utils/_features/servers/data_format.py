@@ -18,6 +18,7 @@ from ..._http.client import Client
 
 OLDEST = 7
 FIRST_VERSION = (0, 6)  # the first that reads this format
+FIRST_TO_RAISE = (0, 10)  # the first version that never stays at an older format
 PROBLEM = f"writes a data format below {OLDEST}, which is too old for this run"
 ADVICE = "Upgrade it with version 0.9.0 of this collection, and finish there with holdfast_finish_upgrade=true"
 # The status if the storage has no format number, or if the token may not read it.
@@ -27,6 +28,11 @@ UNKNOWN = (400, 403, 404)
 def is_old_version(product: str, version: str) -> bool:
     """Return whether a server's version alone shows that its data format is too old."""
     return product == HOLDFAST.name and version_numbers(version) < FIRST_VERSION
+
+
+def may_keep_old(version: str) -> bool:
+    """Return whether a cluster of this holdfast version can still have an old format."""
+    return version_numbers(version) < FIRST_TO_RAISE
 
 
 def is_old(versions: t.Iterable[str], leader: Client | None) -> bool:

@@ -11,14 +11,12 @@ import shlex
 import sys
 import typing as t
 
-from ..._base import overrides
 from ..._base.errors import Refused
 from ..._base.products import HOLDFAST, KINDS, UNMANAGED_PLAYBOOKS, version_numbers
 from ..._base.symptoms import ADVISED
 from ..._cluster.models import Node
 from ..._cluster.raft.mixed_versions import is_too_old
 from ..._http.proxy import connect
-from .request import Request
 from .work import UNCHANGED, Host, leader_among
 
 LIBRARIES = ("requests", "cryptography")
@@ -58,33 +56,6 @@ def kind_to_install(servers: t.Sequence[str], nodes: t.Iterable[Node]) -> str:
             f"{UNCHANGED}. Set the same holdfast_release for all of them, for example as a group variable"
         )
     return kinds[0]
-
-
-def check_without_leader(request: Request, nodes: t.Collection[Node]) -> None:
-    """Raise Refused if no server leads, and the run would install an older OpenBao or Vault than all with data have.
-
-    An upgrade restarts the leader last. So while one server still has the old version, the new one has not led.
-    """
-    if leader_among(nodes):
-        return
-    for server in request.servers:
-        kind, _blank, wanted = server.partition(" ")
-        if not wanted:
-            continue
-        versions = [node.version for node in nodes if node.initialized and node.product == kind and node.version]
-        for host in request.hosts:
-            product, _dash, version = host["installation"].partition("-")
-            if product == KINDS[kind].word and (host["state"] or request.ha_storage):
-                versions.append(version)
-        oldest = min(versions, key=version_numbers, default=wanted)
-        if version_numbers(oldest) <= version_numbers(wanted):
-            continue
-        with overrides.checking(overrides.OLDER_VERSION, overrides.OLDER_VERSION.name in request.override):
-            raise Refused(
-                f"holdfast_release is {kind} {wanted}, but the servers have run {oldest}, whose data an older version "
-                f"may be unable to read; {UNCHANGED}. Set it to {oldest} or later. If no server has led with {oldest} "
-                f"yet, set {overrides.OLDER_VERSION.setting}"
-            )
 
 
 def check_oldest(servers: t.Sequence[str]) -> None:

@@ -75,6 +75,7 @@ def check_run(module: Caller, request: Request) -> PlannedRun:
     elif run.work.restarting or not run.keys.interrupted:  # raft_bootstrap explains an interrupted initialisation.
         credentials.check_shares(run.work, run.leave_sealed, run.shares_problem)
         run.read_membership()
+        run.postpone_without_leader()
         run.check_token()
         run.test_seal()
         run.check_shares_fit()
@@ -110,6 +111,8 @@ class PlannedRun:
         self.keys = credentials.Keys([])
         self.shares_problem = ""
         self.postponed: list[Host] = []
+        self.lacks_leader = False
+        self.keeps_programs = False
         self.observed = ClusterObservation(None, {})
         self.seal_errors: dict[str, str] = {}
 
@@ -128,7 +131,6 @@ class PlannedRun:
         if not self.request.installs:
             return
         product = installation.kind_to_install(self.request.servers, self.nodes.values())
-        installation.check_without_leader(self.request, self.nodes.values())
         other_programs = find_other_programs(self.urls, self.settings, self.nodes, product)
         installation.check_servers(self.hosts, other_programs, product)
 
@@ -184,6 +186,25 @@ class PlannedRun:
                 self.token_problem += f"; {token.ENDED}"
         else:
             module_base.renew_token(cluster)
+
+    def postpone_without_leader(self) -> None:
+        """Set aside the restarts of a build that no leader could check, even after the servers are unsealed."""
+        request = self.request
+        work = self.work
+        self.lacks_leader = request.repairs and not self._has_leader()
+        if not self.lacks_leader:
+            return
+        stuck = self._stuck()
+        unseals = bool(work.sealed) and not self.leave_sealed
+        is_checked_later = request.checks_after_unseal and unseals and not (work.joining or stuck)
+        self.keeps_programs = request.changes_program and not is_checked_later
+
+        voters = [host for host in self.hosts if not host.non_voter]
+        unsealed = [host for host in voters if host.url in self.nodes and not self.nodes[host.url].sealed]
+        has_failed_to_elect = len(unsealed) > len(voters) / 2 and not unseals
+        if has_failed_to_elect or (self.keeps_programs and work.sealed):
+            self.postponed += [host for host in work.restarting if host not in stuck]
+            self.work = dataclasses.replace(work, restarting=tuple(stuck))
 
     def check_token(self) -> None:
         if self.request.recovery and not leader_among(self.nodes.values()):
@@ -269,7 +290,6 @@ class PlannedRun:
         nodes = self.nodes.values()
         seal_type = common_seal_type(nodes)
         versions = {node.version for node in nodes if node.initialized and node.version}
-        stuck_urls = {node.url for node in nodes if node.sealed and opens_by_restart(node)}
         failing_seals = {host.host: self.seal_errors[host.url] for host in self.hosts if host.url in self.seal_errors}
         member_ids = {}
         if not self.request.installs:
@@ -278,14 +298,14 @@ class PlannedRun:
         result: Preflight = {
             "initialized": work.initialized,
             "nothing_due": members.is_settled(work, self.hosts, self.observed),
-            "has_leader": self.observed.view is not None or any(node.is_leader for node in nodes),
+            "has_leader": self._has_leader(),
             "leader": self.observed.leader_id,
             "roles": self.observed.view.summary() if self.observed.view else {},
             "versions": sorted(versions),
             "certificates_due": self.certificates_due,
             "restarting": _names(members.leader_last(work.restarting, self.observed)),
             "postponed_restarts": _names(members.leader_last(self.postponed, self.observed)),
-            "stuck": [host.host for host in work.restarting if host.url in stuck_urls],
+            "stuck": _names(self._stuck()),
             "seal_errors": failing_seals,
             "product": next((node.product for node in nodes if node.product), ""),
             "unsealing": _names(work.sealed),
@@ -298,6 +318,9 @@ class PlannedRun:
             "without_data": _names(work.fresh),
             "urls_to_call": self._usable_urls(),
         }
+        if self.lacks_leader:
+            result["lacks_leader"] = True
+            result["keeps_programs"] = self.keeps_programs
         if self.has_old_format:
             result["old_format"] = True
         if self.settings.login_error:
@@ -305,6 +328,14 @@ class PlannedRun:
         if result["nothing_due"]:
             result["info"] = dataclasses.asdict(info.read(list(self.nodes), self.settings))
         return result
+
+    def _has_leader(self) -> bool:
+        return self.observed.view is not None or any(node.is_leader for node in self.nodes.values())
+
+    def _stuck(self) -> list[Host]:
+        """Return the outdated servers whose auto-unseal has failed."""
+        urls = {node.url for node in self.nodes.values() if node.sealed and opens_by_restart(node)}
+        return [host for host in self.work.restarting if host.url in urls]
 
     def _usable_urls(self) -> list[str]:
         """Return the API addresses of the run's hosts, except those that respond only after a restart."""

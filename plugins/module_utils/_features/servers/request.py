@@ -21,7 +21,6 @@ class HostFacts(t.TypedDict):
     running: bool
     state: bool  # Its data directory holds Raft state.
     restart: bool  # It runs an older configuration or version than the inventory has.
-    installation: str  # what it runs or has last run, such as openbao-2.7.4
     new_defaults: bool  # Its restart would apply only new defaults, and stays pending if the run cannot unseal it.
     ca: str  # the CA on the host, as PEM
     certificate: str  # the certificate on the host, as PEM
@@ -46,6 +45,11 @@ class Request:
     port_advice: t.Mapping[str, str] = dataclasses.field(default_factory=dict)  # how to open each host's API port
     address_advice: str = ""  # for a run that is refused because certificates lack new API addresses
     audit_devices: str | None = dataclasses.field(default=None, repr=False)  # the wanted devices, as JSON
+
+    # A cluster without a leader
+    repairs: bool = False  # The run restarts all servers at once if they cannot lead.
+    changes_program: bool = False  # A server with data would get another version or other plugins.
+    checks_after_unseal: bool = False  # The run can check that change once it has unsealed the servers.
 
     # Certificates
     installs_ca: bool = True  # The hosts get the caller's CA. Otherwise it only verifies the servers.

@@ -38,7 +38,7 @@ class Instance:
         self._release: list[str] = package.get("release") or []
         if self._release:
             self.kind = KINDS[self._release[0]]
-        elif package:
+        elif "version" in package:
             self.kind = HOLDFAST
         else:
             self.kind = installed_product(module.params)

@@ -41,17 +41,20 @@ def check_variables(instance: Instance, were_set: t.Collection[str]) -> None:
 
 
 def check_version(instance: Instance, inspection: Inspection) -> None:
-    """Raise NothingChanged if a server of OpenBao or Vault would get an older version than it has run."""
+    """Raise NothingChanged if a server of OpenBao or Vault would get an older version than it has run.
+
+    The inspection gets the refusal as `version_loss`, for the plan that decides whether to accept it.
+    """
     product, _dash, installed = inspection["previous_version"].partition("-")
     wanted = instance.options["_given"]["version"]
     is_comparable = instance.kind != HOLDFAST and product == instance.kind.word and instance.has_served
     if is_comparable and version_numbers(installed) > version_numbers(wanted):
-        _refuse(
-            instance,
-            overrides.OLDER_VERSION,
+        loss = (
             f"has run {instance.kind.name} {installed}, and {wanted} may be unable to read its data. Set "
-            f"holdfast_release to {installed} or later. If no server has led with {installed} yet",
+            f"holdfast_release to {installed} or later. If no server has led with {installed} yet"
         )
+        inspection["version_loss"] = _describe(instance, overrides.OLDER_VERSION, loss)
+        _refuse(instance, overrides.OLDER_VERSION, loss)
 
 
 def check_certificates(instance: Instance, inspection: Inspection) -> None:
@@ -137,4 +140,8 @@ def _refuse(instance: Instance, check: overrides.Check, loss: str) -> None:
     if _is_accepted(instance, check.name):
         return
     with overrides.checking(check, check.name in (instance.options["_given"] or {}).get("overrides", ())):
-        raise NothingChanged(f"{instance.options['node_id']} {loss}, set {check.setting}")
+        raise NothingChanged(_describe(instance, check, loss))
+
+
+def _describe(instance: Instance, check: overrides.Check, loss: str) -> str:
+    return f"{instance.options['node_id']} {loss}, set {check.setting}"

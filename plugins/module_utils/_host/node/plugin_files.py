@@ -46,6 +46,12 @@ class PluginFiles:
         controller_inputs = options["_given"] or {}
         self.plugins = [Plugin(*fields) for fields in controller_inputs.get("plugins") or ()]
         self.installed = installed
+        self._keeps_installed = bool(controller_inputs.get("keeps_plugins"))
+        self.is_pending = False  # The inventory has other plugins than those that the server keeps.
+        if self._keeps_installed:
+            files = {plugin.file for plugin in installed.managed}
+            self.is_pending = files != {plugin.file for plugin in self.plugins}
+            self.plugins = [plugin for plugin in self.plugins if plugin.file in files]
         self._options = options
         self._keeps_versions = bool(controller_inputs.get("keeps_versions"))
         self._uploads: t.Mapping[str, str] = controller_inputs.get("plugin_paths") or {}
@@ -62,12 +68,12 @@ class PluginFiles:
     def declarations(self) -> list[Declaration]:
         """Return the blocks of the wanted plugins. Until the mounts have moved, the installed versions may stay too."""
         wanted = declarations_of(self.plugins, self._digests)
+        versions = [(plugin.kind, plugin.name, plugin.version) for plugin in wanted]
         kept = []
-        if self._keeps_versions:
-            versions = [(plugin.kind, plugin.name, plugin.version) for plugin in wanted]
-            for plugin in self.installed.managed:
-                if plugin.kind != "kms" and (plugin.kind, plugin.name, plugin.version) not in versions:
-                    kept.append(plugin)
+        for plugin in self.installed.managed:
+            stays = self._keeps_installed or (self._keeps_versions and plugin.kind != "kms")
+            if stays and (plugin.kind, plugin.name, plugin.version) not in versions:
+                kept.append(plugin)
         return sorted([*wanted, *kept], key=lambda plugin: (plugin.kind, plugin.name, plugin.version))
 
     @property
@@ -78,7 +84,7 @@ class PluginFiles:
     def settings(self) -> Options:
         """Return the option `settings` with the plugins."""
         settings = dict(self._options["settings"])
-        if not self.plugins:
+        if not self.declarations:
             return settings
         own_setup = PluginSetup.of(rendering.added_items(self._options))
         if not own_setup.directory:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
+import re
 import tempfile
 import typing as t
 
@@ -29,6 +30,23 @@ class ArchiveNeeded(Exception):
     def __init__(self, target: str) -> None:
         super().__init__(target)
         self.target = target
+
+
+def last_installation(instance: Instance) -> str:
+    """Return the installation that the service runs, or has last run. A newer one may be waiting for a restart."""
+    service_text = facts.text_of(instance.service.files[0])
+    program = re.search(rf"/([^/]+)/bin/{instance.kind.program}\b", service_text)
+    if program:
+        return program.group(1)
+    return facts.Installed.below(instance.prefix).current
+
+
+def intact_installation(instance: Instance) -> str:
+    """Return `last_installation`, or "" if it is gone or damaged."""
+    name = last_installation(instance)
+    if name not in facts.Installed.below(instance.prefix).complete:
+        return ""
+    return "" if integrity.damage(f"{instance.prefix}/{name}", instance.kind.program, instance.service.pid) else name
 
 
 class Version:

@@ -26,7 +26,7 @@ def role_warnings(inputs: RunInputs, hosts: t.Sequence[Host], decision: Decision
     """Warn if the inventory's roles leave too few voters, and say how to promote the other servers."""
     if decision.stage not in ("recover", "continue"):
         return []
-    staying = [host for host in hosts if host.installed and not host.lost]
+    staying = [host for host in hosts if decision.starts(host)]
     voting = voters(inputs, [host.name for host in staying], decision.survivor.name)
     if len(voting) >= min(SAFE_VOTERS, len(staying)):
         return []

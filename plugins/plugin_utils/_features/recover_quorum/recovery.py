@@ -71,12 +71,18 @@ class Decision:
       lost members of a finished recovery back, and `finished` changes nothing.
     - `emptied`: the hosts whose servers are stopped and whose data is moved aside.
     - `absent`: the node IDs of the old members that the run cannot reach, and that may still have data.
+    - `waiting`: the names of the hosts that could join only with a pending change, and are left out.
     """
 
     stage: Stage
     survivor: Host
     emptied: tuple[Host, ...]
     absent: tuple[str, ...]
+    waiting: tuple[str, ...] = ()
+
+    def starts(self, host: Host) -> bool:
+        """Return whether a host's server is to run after the recovery."""
+        return host.installed and not host.lost and host.name not in self.waiting
 
 
 def decide_among(hosts: t.Sequence[Host], leaders: t.Sequence[str], despite_quorum: bool) -> Decision:
@@ -363,6 +369,8 @@ def _action(host: Host, decision: Decision) -> str:
         return "stays"
     if host.lost:
         action = "is removed"
+    elif host.name in decision.waiting:
+        action = "joins with the next build"
     elif host.installed:
         action = "joins"
     else:

@@ -11,12 +11,11 @@ import os
 import time
 import typing as t
 
-from ....module_utils._base import symptoms
+from ....module_utils._base import overrides, symptoms
 from ....module_utils._base.address import endpoint, url
 from ....module_utils._base.errors import NothingChanged, RaftError, Refused
 from ....module_utils._base.symptoms import UNREACHED
 from ....module_utils._cluster.backup import history
-from ....module_utils._cluster.contents.version_changes import not_checked
 from ....module_utils._cluster.models import Node, hostport
 from ....module_utils._cluster.seal import blocks
 from ....module_utils._features.recover_quorum.log import Peer, Position
@@ -30,7 +29,7 @@ from ..servers import build, firewall, ports, version_change
 from ..servers.options import preflight_host
 from ..snapshot import histories
 from ..status import closing, leaders
-from . import failover, fence, recovery
+from . import failover, fence, joining, recovery
 from .plan import RecoveryPlan
 
 CLUSTER_PORT = 8201
@@ -49,8 +48,8 @@ REPORTED = (
 
 
 def all_hosts(inputs: RunInputs, _run_module: RunModule, _plan: Plan) -> RecoveryPlan:
-    """List the hosts of the group and those in holdfast_remove."""
-    return {"all_hosts": _host_names(inputs)}
+    """List the hosts of the group and those in holdfast_remove. Each is inspected as one that keeps its files."""
+    return {"all_hosts": _host_names(inputs), "keeping_files": _host_names(inputs)}
 
 
 def recover(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> RecoveryPlan:
@@ -70,7 +69,8 @@ def recover(inputs: RunInputs, run_module: RunModule, plan: RecoveryPlan) -> Rec
     try:
         hosts = _hosts(inputs)
         # The first call has already checked that there is no quorum.
-        return {**kept(plan), **_work(inputs, hosts, recovery.decide(hosts, "", despite_quorum=True))}
+        decision = joining.with_waiting_hosts(inputs, hosts, recovery.decide(hosts, "", despite_quorum=True))
+        return {**kept(plan), **_work(inputs, hosts, decision)}
     except Refused as exc:
         raise RaftError(f"{exc}. The servers were stopped, and their data is unchanged") from exc
 
@@ -243,6 +243,7 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
     hosts = _hosts(inputs)
     leading = _find_leaders(inputs, run_module, hosts)
     decision = recovery.decide_among(hosts, leading, inputs.variables.flag("holdfast_recover_despite_quorum"))
+    decision = joining.with_waiting_hosts(inputs, hosts, decision)
     work: RecoveryPlan = {
         "all_hosts": _host_names(inputs),
         **_work(inputs, hosts, decision),
@@ -252,10 +253,10 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
         return work
     _check_survivor(inputs, decision)
     failover.check_return(inputs, hosts, decision, leading)
-    addresses = _addresses(inputs, hosts)
+    addresses = _addresses(inputs, hosts, decision)
     work["fencing"], work["fence_choices"] = fence.hosts_to_fence(inputs, hosts, decision, addresses, work["pruning"])
     auto_unseals = _report(inputs, decision.survivor.name)["auto_unseal"]
-    starting = [host for host in hosts if host.installed and not host.lost]
+    starting = [host for host in hosts if decision.starts(host)]
     preflight_hosts = []
     for host in sorted(starting, key=lambda host: host.name in _former_members(decision)):  # The old side may lead too.
         entry = preflight_host(inputs.members[host.name], inputs.hostvars[host.name], present=True)
@@ -265,9 +266,11 @@ def _first_plan(inputs: RunInputs, run_module: RunModule) -> RecoveryPlan:
     keyless = auto_unseals or inputs.leave_sealed
     return {
         **work,
-        # No snapshot can be saved without a quorum. The copy of the data serves for a rollback.
-        **version_change.plan_report(inputs, version_change.detect(inputs, [host.name for host in starting])),
-        **build.check_recovery(inputs, run_module, preflight_hosts, keyless),
+        # Only a damaged program is replaced. The copy of the data serves for a rollback.
+        **version_change.plan_report(inputs, version_change.detect(inputs, [decision.survivor.name])),
+        **build.check_recovery(inputs, run_module, preflight_hosts, keyless, decision.survivor.name),
+        # The survivor has passed that check, and the others lose their data anyway.
+        "accepted_losses": [overrides.OLDER_VERSION.name],
         "leave_sealed": inputs.leave_sealed and not auto_unseals,
         "join_keys": build.join_keys(inputs, keyless),
     }
@@ -387,16 +390,18 @@ def _find_leaders(inputs: RunInputs, run_module: RunModule, hosts: t.Sequence[re
 
 
 def _check_survivor(inputs: RunInputs, decision: recovery.Decision) -> None:
-    """Refuse a survivor that could not be recovered or started as the inventory describes it."""
+    """Refuse a survivor that could not be recovered, or could not start with what it needs from the inventory."""
     host = decision.survivor
     registered = inputs.registered(host.name)
     inspection = registered.inspection
     if decision.stage == "recover" and not registered.data["recoverable"]:
-        if inputs.service:
-            remedy = f"Install a newer one on {host.name}"
-        else:
-            remedy = "Leave out holdfast_node_archive, or name a newer archive"
-        raise Refused(f"This version of holdfast has no command to recover from quorum loss. {remedy}")
+        raise Refused(
+            f"This version of holdfast has no command to recover from quorum loss. Install a newer one on {host.name}"
+        )
+    if inspection.get("version_loss") and not inputs.use_override(overrides.OLDER_VERSION):
+        raise Refused(inspection["version_loss"])
+    if inspection.get("keeps_files"):
+        return
     seal = inspection.get("seal") or {}
     if seal.get("wanted") is not None:
         old_seal = blocks.enabled(seal["configured"])
@@ -426,9 +431,9 @@ def _address(inputs: RunInputs, survivor: recovery.Host) -> str:
     return hostport(url(address, CLUSTER_PORT))
 
 
-def _addresses(inputs: RunInputs, hosts: t.Sequence[recovery.Host]) -> dict[str, str]:
+def _addresses(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recovery.Decision) -> dict[str, str]:
     """Return the cluster address of each host whose server the run starts."""
-    return {host.name: _address(inputs, host) for host in hosts if host.installed and not host.lost}
+    return {host.name: _address(inputs, host) for host in hosts if decision.starts(host)}
 
 
 def _former_members(decision: recovery.Decision) -> list[str]:
@@ -454,7 +459,7 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
     else:
         summary = [*recovery.table(hosts, decision), *token_notes]
         emptied = [host.name for host in decision.emptied]
-        starting = [host.name for host in hosts if host.installed and not host.lost]
+        starting = [host.name for host in hosts if decision.starts(host)]
         if decision.stage == "recover":
             recovering = [survivor.name]
     address = _address(inputs, survivor)
@@ -468,6 +473,7 @@ def _work(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: recover
         "recovering": recovering,
         "emptied": emptied,
         "starting": starting,
+        "keeping_files": joining.keeping_files(inputs, hosts, decision),
         "joining": [host for host in starting if host != survivor.name],
         "urls_to_call": [inputs.members[host].url for host in starting],
         "recovery_warnings": warnings,
@@ -481,7 +487,7 @@ def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: rec
     absent = [names.get(node_id, f"the host of {node_id}") for node_id in decision.absent]
     absent += [host.name for host in hosts if not host.reached and host.name not in absent]
     warnings = failover.role_warnings(inputs, hosts, decision)
-    warnings += fence.reminders(inputs, hosts, decision, _addresses(inputs, hosts))
+    warnings += fence.reminders(inputs, hosts, decision, _addresses(inputs, hosts, decision))
     if absent and inputs.active_zone:
         warnings.append(
             f"Keep clients away from {', '.join(absent)}, which may still serve the old data. When they are back, run "
@@ -507,7 +513,5 @@ def _warnings(inputs: RunInputs, hosts: t.Sequence[recovery.Host], decision: rec
             f"No service {inputs.service_of(without_service[0])} is installed on {', '.join(without_service)}. Install "
             "it, and join with raft_join."
         )
-    starting = [host.name for host in hosts if host.installed and not host.lost]
-    if version := version_change.differing_version(inputs, version_change.detect(inputs, starting)):
-        warnings.append(not_checked(version, "the cluster has no quorum"))
+    warnings += joining.warnings(inputs, hosts, decision)
     return [warning_line(warning) for warning in warnings]

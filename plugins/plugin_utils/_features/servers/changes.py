@@ -19,6 +19,7 @@ from ..snapshot.changes import of_schedule
 from ..status import seal_migration
 from .client_files import of_client_files
 from .data_key import of_second_restarts
+from .leaderless import of_kept_programs
 from .plan import BuildPlan, NetworkPlan, ShrinkPlan
 
 # The words for the role's steps that change no file.
@@ -38,6 +39,7 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from _of_installations(inputs, plan)
     if not plan["initialized"]:
         yield Change("initialized the cluster")
+    yield from of_kept_programs(inputs, plan)
     yield from _of_membership(inputs, plan)
     yield from of_second_restarts(inputs, plan)
     yield from of_restarts(inputs, plan)
@@ -176,6 +178,7 @@ def of_restarts(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
 
 def of_rolling_restart(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from of_restarts(inputs, plan)
+    yield from of_kept_programs(inputs, plan)
     yield from of_second_restarts(inputs, plan)
     yield from _of_seal(inputs, plan)
     yield from of_client_files(inputs, plan)

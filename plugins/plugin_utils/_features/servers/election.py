@@ -31,7 +31,7 @@ WITHOUT_LEADER: BuildPlan = {
 def plan_election(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     """Return the plan entries that say whether the run can count on a leader."""
     is_repair = preflight["initialized"] and not preflight["has_leader"] and not preflight["joining"]
-    if not is_repair or _is_quorum(inputs, set(inputs.play_hosts)):
+    if not is_repair or is_quorum(inputs, set(inputs.play_hosts)):
         return {"may_lack_quorum": False, "activates_first": not inputs.leave_sealed}
     if inputs.check_mode:  # The run unseals no server, so there is no election.
         return {**WITHOUT_LEADER, "may_lack_quorum": False, "activates_first": False}
@@ -46,7 +46,7 @@ def check_election(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mod
     for _round in Waiter(min(ELECTION_WAIT_S, inputs.wait_timeout)).rounds(POLL_INTERVAL_S):
         nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
         unsealed_hosts = {host for host, node in nodes.items() if not node.sealed}
-        if _is_quorum(inputs, unsealed_hosts) or any(node.is_leader for node in nodes.values()):
+        if is_quorum(inputs, unsealed_hosts) or any(node.is_leader for node in nodes.values()):
             return {"entries": {}}
     warning = (
         "Too few servers are unsealed to elect a leader, so this run applies no roles, configuration or snapshot "
@@ -55,6 +55,7 @@ def check_election(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Mod
     return {"entries": WITHOUT_LEADER, "warnings": [warning]}
 
 
-def _is_quorum(inputs: RunInputs, hosts: set[str]) -> bool:
+def is_quorum(inputs: RunInputs, hosts: set[str]) -> bool:
+    """Return whether these hosts have a majority of the inventory's votes."""
     voters = {host for host, member in inputs.members.items() if not member.non_voter}
     return len(voters & hosts) > len(voters) / 2

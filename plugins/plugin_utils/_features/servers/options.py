@@ -42,7 +42,6 @@ def preflight_host(member: Member, values: Variables, present: bool) -> HostFact
         "state": bool(inspection.get("has_data")),
         "running": bool(inspection.get("running")),
         "restart": bool(inspection.get("restart")),
-        "installation": str(inspection.get("previous_version") or ""),
         "ca": str(inspection.get("ca") or ""),
         "certificate": str(inspection.get("certificate") or ""),
         "tls_cert": absolute(values.get("holdfast_tls_cert")),

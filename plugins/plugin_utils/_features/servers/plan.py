@@ -104,6 +104,8 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     login_error: str  # The run fails with this once the servers serve, because it has left out the work for a token.
     configures: bool  # The run applies holdfast_config.
     configuring: list[str]  # the wanted hosts, if there are audit devices, API objects, plugins or snapshot jobs
+    trying: list[str]  # the servers of a cluster without a leader that first show whether they can lead as installed
+    older_version_error: str  # the run's error if they can, or empty
     # Restarts
     restart_lock: RestartLock  # the settings of the restart lock
     restart_tasks: str  # the task file that restarts one server

@@ -15,7 +15,19 @@ from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import SCHEDULE_RULES
 from ..configure.playbooks import CONFIG_VARIABLES
 from ..configure.rules import check_config
-from . import build, changes, departures, election, plugin_change, restarts, returned, rules, shrink, switchover
+from . import (
+    build,
+    changes,
+    departures,
+    election,
+    leaderless,
+    plugin_change,
+    restarts,
+    returned,
+    rules,
+    shrink,
+    switchover,
+)
 
 SERVER_VARIABLES = (
     *role_variables(),
@@ -65,7 +77,6 @@ RESTART_CHECKS = (
 JUDGED_LOSSES = (
     overrides.OTHER_CA.name,
     overrides.OLDER_CERTIFICATES.name,
-    overrides.OLDER_VERSION.name,
     overrides.CLUSTER_ADDRESS.name,
     lasting.SEAL,
 )
@@ -88,6 +99,7 @@ BUILD = Playbook[RunInputs](
     policies=("members",),
     steps={
         "plan": Step(build.build, Stage.PLAN),
+        "judge_installed": Step(leaderless.judge_installed),
         "check_election": Step(election.check_election),
         "check_switchover": Step(switchover.check_after_unseal),
         "instruct_key_holders": Step(build.instruct_key_holders),

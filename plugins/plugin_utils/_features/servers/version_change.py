@@ -4,9 +4,9 @@
 
 """The safeguards of every run that starts a server with another version.
 
-Such a run first saves a snapshot, because OpenBao and Vault have no other rollback. If it cannot, it stops. Without
-a leader, it only warns, because the run may be the repair that the cluster needs. It refuses a version that lacks the
-type of a mount or of the seal, or in which a policy or role would stop working or grant more.
+Such a run first saves a snapshot, because OpenBao and Vault have no other rollback. If it cannot, it stops. It
+refuses a version that lacks the type of a mount or of the seal, or in which a policy or role would stop working or
+grant more. leaderless.py decides when a run without a leader comes here. It then only warns.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import os
 import typing as t
 
 from ....module_utils._base import ephemeral, overrides
-from ....module_utils._base.errors import RaftError, Refused
+from ....module_utils._base.errors import NothingChanged, RaftError, Refused
 from ....module_utils._base.products import HOLDFAST, version_numbers
 from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.behaviour.model import Server
@@ -75,6 +75,32 @@ def with_other_plugins(inputs: RunInputs, starting: t.Iterable[str]) -> list[str
     """Return those of the hosts `starting` whose servers have data, and get other plugins from holdfast_plugins."""
     inspections = {host: inputs.registered(host).inspection for host in starting}
     return [host for host, result in inspections.items() if result.get("has_data") and result.get("changes_plugins")]
+
+
+def older_version_error(inputs: RunInputs, running_versions: t.Iterable[str] = ()) -> str:
+    """Return holdfast_node's refusal of an older version, or "" if there is none or a server still has that version.
+
+    An upgrade restarts the leader last. So while one server has the old version, the new one has not led.
+    """
+    inspections = [inputs.registered(host).inspection for host in inputs.play_hosts]
+    refused = [inspection for inspection in inspections if inspection.get("version_loss")]
+    if not refused:
+        return ""
+    installed_versions = [result.get("previous_version", "") for result in inspections if result.get("has_data")]
+    wanted = version_numbers(refused[0]["version"])
+    if any(version and version_numbers(version) <= wanted for version in (*installed_versions, *running_versions)):
+        return ""
+    return refused[0]["version_loss"]
+
+
+def accepted_losses(inputs: RunInputs, running_versions: t.Iterable[str]) -> list[str]:
+    """Return the losses that holdfast_node need not refuse. Raise its refusal now, before any host has changed."""
+    if not any(inputs.registered(host).inspection.get("version_loss") for host in inputs.play_hosts):
+        return []
+    error = older_version_error(inputs, running_versions)
+    if error and not inputs.use_override(overrides.OLDER_VERSION):
+        raise NothingChanged(error)
+    return [overrides.OLDER_VERSION.name]
 
 
 def plan_safeguards(
@@ -160,7 +186,7 @@ def _plan_type_check(inputs: RunInputs, hosts: list[str], preflight: Preflight, 
     return {"checking_types": hosts, "mounts_optional": not (preflight["has_leader"] and preflight["token"])}
 
 
-def differing_version(inputs: RunInputs, change: VersionChange) -> str:
+def _differing_version(inputs: RunInputs, change: VersionChange) -> str:
     """Return the new version if the table of differences separates it from an old one or lacks it, or else ""."""
     if not change.hosts:
         return ""
@@ -174,7 +200,7 @@ def _plan_difference_check(
     inputs: RunInputs, change: VersionChange, preflight: Preflight, after_unseal: bool
 ) -> BuildPlan:
     """Plan where and when the run looks for objects that the new version treats differently."""
-    version = differing_version(inputs, change)
+    version = _differing_version(inputs, change)
     if inputs.reboots or not version:
         return {}
     has_access = preflight["has_leader"] and preflight["token"]

@@ -166,19 +166,19 @@ def test_a_data_format_that_cannot_be_read(build, status, error):
 
 
 @pytest.mark.parametrize(
-    ("installed", "override", "is_refused"),
+    ("is_sealed", "options", "keeps", "postponed"),
     [
-        (["2.7.4", "2.7.4", "2.7.4"], [], True),
-        (["2.7.4", "2.7.4", "2.7.4"], ["older_version"], False),
-        (["2.6.6", "2.7.4", "2.7.4"], [], False),  # The upgrade has not reached the leader.
-        (["2.6.6", "2.6.6", "2.6.6"], [], False),
+        (True, {"changes_program": True}, True, 3),
+        (True, {"changes_program": True, "checks_after_unseal": True}, False, 0),
+        (True, {}, False, 0),
+        (False, {}, False, 3),
     ],
 )
-@pytest.mark.parametrize("recovery", [False, True])
-def test_stopped_servers_get_no_older_version(build, installed, override, is_refused, recovery):
-    for (node_id, host), version in zip(build.hosts.items(), installed, strict=True):
-        build.lab.nodes[node_id].stop()
-        host.update(running=False, installation=f"openbao-{version}")
-    build.options = {"servers": ["OpenBao 2.6.6"], "override": override, "recovery": recovery}
-    with failing("the servers have run 2.7.4" if is_refused else ""):
-        build.run()
+def test_without_a_leader_no_unchecked_restart_is_planned(build, is_sealed, options, keeps, postponed):
+    build.pending()
+    for node in build.lab.nodes.values():
+        node.sealed = is_sealed
+        node.responses["sys/leader"] = (200, {"is_self": False, "leader_address": ""})
+    build.options = {"repairs": True, **options}
+    result = build.run()
+    assert (result["keeps_programs"], len(result["postponed_restarts"])) == (keeps, postponed)

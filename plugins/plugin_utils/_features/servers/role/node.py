@@ -111,6 +111,7 @@ class NodeTask:
     templar: t.Any
     loader: t.Any
     warn: t.Callable[[str], None]
+    _keeps_files: bool = False
     _listings: dict[str, str] = dataclasses.field(default_factory=dict)
     _lasting_variables: dict[str, bool] = dataclasses.field(default_factory=dict)
 
@@ -130,7 +131,9 @@ class NodeTask:
         arguments = {name: value for name, value in task_arguments.items() if name not in CONTROLLER_OPTIONS}
         if options["state"] == "absent" or (options["state"] == "previous" and not self._adoption):
             return self._call(arguments)
-        packages = self._packages(options, task_arguments.get("prefix") or options["prefix"])
+        keepable = self._find_keepable(arguments)
+        packages = self._packages(options, task_arguments.get("prefix") or options["prefix"], keepable)
+        self._keeps_files = self._is_in_plan("keeping_files") and keepable["has_usable_files"]
         if self._variable("_hf_previews"):
             return self._preview(options, packages.without_host())
         if options["state"] == "previous":
@@ -141,6 +144,8 @@ class NodeTask:
         plans_upgrade = options["state"] == "planned" and result.get("archive_for") and result.get("previous_version")
         if plans_upgrade and not self._only_inspects(options) and packages.falls_back(result["archive_for"]):
             result = self._apply(options, dict(arguments), packages)
+        if self._is_in_plan("keeping_files") and packages.is_pending():
+            result["pending"] = ["version", *result.get("pending", ())]
         if result.get("changed"):
             return result
         return {**result, "installations": self._listings}
@@ -170,7 +175,21 @@ class NodeTask:
         """Return whether this restart only adds plugins, to which the mounts must move before the old ones go."""
         return bool(self._variable("_hf_keeps_versions"))
 
-    def _packages(self, options: Values, prefix: str) -> HostPackage:
+    def _is_in_plan(self, key: str) -> bool:
+        return self.task_vars["inventory_hostname"] in self._plan.get(key, ())
+
+    def _find_keepable(self, arguments: Values) -> Values:
+        """Ask the host what its server could keep, if the plan wants that. Otherwise return nothing."""
+        if not (self._is_in_plan("keeping_programs") or self._is_in_plan("keeping_files")):
+            return {}
+        result = self._call({**arguments, "_given": {"asks_what_stays": True}})
+        if result.get("failed"):
+            raise RaftError(result["msg"])
+        if result["installation"]:
+            arguments.pop("python", None)  # Another interpreter would need a new installation.
+        return result
+
+    def _packages(self, options: Values, prefix: str, keepable: Values) -> HostPackage:
         """Return the provider of the host's package. It reuses what an earlier task has listed below `prefix`."""
         self._listings = dict((options["seen"] or {}).get("installations") or {})
 
@@ -183,6 +202,7 @@ class NodeTask:
         source = download.Source(options["archive"], str(self._variable("holdfast_release_checksum") or ""))
         if download.is_download(source.release):
             source = source.with_mirror(variables)
+        kept = options["seen"]["previous_version"] if self._keeps_versions else keepable.get("installation", "")
         playbook = self._variable("_hf_playbook") or self._plan.get("playbook")
         return HostPackage(
             source=source,
@@ -192,7 +212,7 @@ class NodeTask:
             is_repair=playbook in REPAIRS and not forecast.is_users_play(self.task_vars),
             warn=self.warn,
             copies_program=bool(self._adoption),
-            kept_installation=options["seen"]["previous_version"] if self._keeps_versions else "",
+            kept_installation=kept,
         )
 
     def _only_inspects(self, options: Values) -> bool:
@@ -206,7 +226,9 @@ class NodeTask:
         needs_pgp = bool(self._variable("holdfast_pgp_keys"))
         inspection = options["seen"] or {}
         package = packages.described()
-        validate(options, package, auto_join, pgp=needs_pgp)
+        keeps_plugins = self._keeps_files or self._is_in_plan("keeping_programs")
+        if not self._keeps_files:
+            validate(options, package, auto_join, pgp=needs_pgp)
         contents = {name: read_pem(self.loader, options, name, dry_run) for name in TLS}
         if not dry_run:
             check_certificate(options, contents)
@@ -218,14 +240,17 @@ class NodeTask:
         plugins = managed_plugins.parse(options["plugins"])
         controller_inputs["plugins"] = [list(plugin._replace(src="")) for plugin in plugins]
         controller_inputs["keeps_versions"] = self._keeps_versions
-        controller_inputs["accepts"] = list(self._plan.get("judged_losses", ()))
+        controller_inputs["keeps_plugins"] = keeps_plugins
+        controller_inputs["keeps_files"] = self._keeps_files
+        controller_inputs["repairs"] = bool(self._plan.get("is_repair"))
+        controller_inputs["accepts"] = self._accepted_losses(options)
         controller_inputs["variables"] = self._lasting_variables
         controller_inputs["has_own_options"] = ROLE_TASK not in self.task_vars
         controller_inputs["overrides"] = overridden_checks(self._run_variables())
         self._check_scheme(options, controller_inputs["tls"])
         arguments.update(
             service_environment=options["service_environment"],
-            seal=seal_with_keys(self.loader, options, dry_run),
+            seal=seal_with_keys(self.loader, options, dry_run or self._keeps_files),
             audit=options["audit"],
         )
         arguments.update({f"{name}_content": contents[name] for name in TLS}, _given=controller_inputs)
@@ -242,7 +267,7 @@ class NodeTask:
         if plan.get("playbook") in ("adopt", "recover_quorum"):
             controller_inputs["playbook_checks_id"] = True
         # If the inspection has shown that the archive is needed, the host is not asked again.
-        if inspection.get("archive_for") and not dry_run:
+        if inspection.get("archive_for") and not (dry_run or packages.kept_installation):
             result = inspection
         else:
             result = self._call(arguments)
@@ -272,6 +297,16 @@ class NodeTask:
             self.host.check_offered("rclone")
         self._announce(options, result)
         return {**result, "digest": digest}
+
+    def _accepted_losses(self, options: Values) -> list[str]:
+        """Return the losses that the playbook judges itself, and those that its plan has accepted.
+
+        A playbook's inspection only reports an older version. Unless the plan accepts it, the change is refused.
+        """
+        names = [*self._plan.get("judged_losses", ()), *self._plan.get("accepted_losses", ())]
+        if self._plan and options["state"] == "planned":
+            names.append(overrides.OLDER_VERSION.name)
+        return names
 
     def _provide_plugins(
         self, plugins: list[managed_plugins.Plugin], result: Values, cache: str, inputs: Values, needs_content: bool

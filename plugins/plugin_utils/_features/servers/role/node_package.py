@@ -78,6 +78,16 @@ class HostPackage:
             raise RaftError(f"{self.kept_installation} is damaged. First run build with that version")
         return self._copy() or self._packages.built(target)
 
+    def is_pending(self) -> bool:
+        """Return whether `source` names another version than the kept installation. Nothing is downloaded."""
+        if not self.kept_installation:
+            return False
+        product, version = installations.identify(self.kept_installation)
+        release = self.source.release
+        if release == "auto" or (not download.is_download(release) and os.path.exists(release)):
+            return Packages(release, self.extras, self.cache).described().version != version
+        return not installations.is_named(release, product, version)
+
     def _kept(self) -> Package:
         for installation in installations.parse(self.listing()):
             if (installation.product, installation.package.version) == installations.identify(self.kept_installation):

@@ -167,7 +167,7 @@ def test_check_mode_shows_the_survivor_and_touches_no_host():
 
 def test_a_lost_host_that_responds_is_emptied_and_not_started():
     run = Recovery(n3=data(index=90, removed=True))
-    assert run.run("read") == {"all_hosts": list(NAMES)}
+    assert run.run("read") == {"all_hosts": list(NAMES), "keeping_files": list(NAMES)}
     found = run.plan()
     assert (found["emptied"], found["starting"], found["survivor"]["absent"]) == (
         ["n2", "n3"],
@@ -501,3 +501,34 @@ def test_only_the_returning_members_get_roles():
     assert run.plan(n1={"is_leader": True})["emptied"] == ["n3"]
     joins = run.verify(voters("n1", "n2", "n3", "added-since"))
     assert (joins["voters"], joins["non_voters"]) == (["n3"], ["n4"])
+
+
+def kept(version="2.7.4", *pending):
+    """Return the inspection of a host that keeps its files."""
+    name = f"openbao-{version}"
+    inspection = {"server": f"OpenBao {version}", "version": name, "previous_version": name, "keeps_files": True}
+    return {**inspection, "pending": list(pending)}
+
+
+BARE = {"server": "OpenBao 2.7.5", "version": "openbao-2.7.5", "previous_version": ""}
+
+
+@pytest.mark.parametrize(
+    ("n1", "n2", "starting", "keeping"),
+    [
+        pytest.param(kept(), kept(), ["n1", "n2"], ["n1", "n2"], id="nothing is pending"),
+        pytest.param(kept("2.7.4", "plugins"), kept("2.7.4", "plugins"), ["n1", "n2"], ["n1", "n2"], id="both keep"),
+        pytest.param(kept(), BARE, ["n1", "n2"], ["n1"], id="the inventory describes the survivor"),
+        pytest.param(kept("2.7.4", "certificate"), BARE, ["n1", "n2"], ["n1"], id="a certificate is no obstacle"),
+        pytest.param(kept("2.7.4", "version"), BARE, ["n1"], ["n1"], id="a bare host waits"),
+        pytest.param(kept(), kept("2.6.6", "version"), ["n1", "n2"], ["n1"], id="an older one must follow"),
+        pytest.param(kept("2.7.4", "settings"), kept("2.6.6", "version"), ["n1"], ["n1"], id="or wait"),
+    ],
+)
+def test_no_server_gets_a_pending_change(n1, n2, starting, keeping):
+    recovery = Recovery(n2=empty())
+    recovery.hosts["n1"]["_holdfast_node_seen"] = n1
+    recovery.hosts["n2"]["_holdfast_node_seen"] = n2
+    for plan in (recovery.plan(), recovery.stop()):
+        assert (plan["starting"], plan["keeping_files"], plan["joining"]) == (starting, keeping, starting[1:])
+        assert all(f"the {change} of n1" in " ".join(plan["recovery_warnings"]) for change in n1["pending"])
