@@ -65,9 +65,17 @@ def test_a_setting_that_the_new_version_rejects_stops_the_run_before_any_restart
     built_cluster.play(*upgrade, "-e", json.dumps({"holdfast_node_settings": {}}), "--check")
 
 
+def test_a_stopped_cluster_keeps_its_version_until_it_can_be_saved(built_cluster, new_version):
+    built_cluster.stop_all()
+    assert play(built_cluster, "build", new_version)[1] == []
+    assert built_cluster.get("sys/seal-status")["version"].endswith(__version__)
+    output, snapshots = play(built_cluster, "build", new_version)
+    assert (f"version: {CHANGE}" in output, len(snapshots)) == (True, 1)
+
+
 def test_a_stopped_cluster_is_repaired_with_a_warning(built_cluster, new_version):
     built_cluster.stop_all()
-    output, snapshots = play(built_cluster, "build", new_version)
+    output, snapshots = play(built_cluster, "build", new_version, "-eholdfast_override=rollback_snapshot")
     assert f"No snapshot was saved before the version changes ({CHANGE})" in output
     assert (f"version: {CHANGE}" in output, snapshots) == (True, [])
     assert built_cluster.get("kv/a")["data"] == {"v": "kept"}

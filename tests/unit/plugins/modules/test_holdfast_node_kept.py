@@ -8,6 +8,9 @@ import shutil
 
 import pytest
 
+from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration import config
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import host_setup
+from ansible_collections.holdfast.raft.plugins.module_utils._host.service.managers import Systemd
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node_losses import (
     NAME,
@@ -104,3 +107,20 @@ def test_a_host_tells_what_it_can_keep(tmp_path):
     assert keepable(node_id="n2") == ("openbao-2.7.4", False)
     (tmp_path / "bao/openbao-2.7.4/bin/bao").write_text("damaged")
     assert keepable() == ("", True)
+
+
+@pytest.mark.root(reason="only root has units")
+@pytest.mark.parametrize("cluster_addr", ["", "https://127.0.0.1:3003"])
+def test_a_survivor_keeps_its_unit(tmp_path, monkeypatch, cluster_addr):
+    survivor = Survivor(tmp_path)
+    monkeypatch.setattr(config, "SYSTEMD", str(tmp_path))
+    monkeypatch.setattr(Systemd, "_call", lambda *_arguments, **_options: "")
+    monkeypatch.setattr(host_setup, "NEEDRESTART", (str(tmp_path), str(tmp_path)))
+    monkeypatch.setattr(host_setup, "COMMANDS", str(tmp_path))
+    options = {**SETTINGS, "service_manager": "systemd"}
+    survivor.host.run("configured", _given=survivor.given, **survivor.tls, **options, unit_settings={"Nice": 1})
+    unit = tmp_path / "openbao-a.service"
+    before = set(unit.read_text().splitlines())
+    assert survivor.recover(**options, cluster_addr=cluster_addr)["pending"] == ["settings"]
+    changed = {line.rpartition("=")[0] for line in before.symmetric_difference(unit.read_text().splitlines())}
+    assert changed == ({"Environment=HOLDFAST_CONFIG_HASH"} if cluster_addr else set())

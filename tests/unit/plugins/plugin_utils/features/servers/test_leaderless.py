@@ -52,9 +52,10 @@ def test_which_changes_need_a_leader(hosts, variables, changes, checks_later):
     assert (changes and request.checks_after_unseal) is checks_later
 
 
+@pytest.mark.parametrize("restarting", [[], ["n1"]])
 @pytest.mark.parametrize("playbook", ["build", "rolling_restart"])
-def test_stopped_servers_keep_their_programs(playbook):
-    plan = planned(playbook, dict.fromkeys(ALL, stopped()), NO_LEADER)
+def test_stopped_servers_keep_their_programs(playbook, restarting):
+    plan = planned(playbook, dict.fromkeys(ALL, stopped()), {**NO_LEADER, "restarting": restarting})
     assert plan["keeping_programs"] == ALL
     assert "rollback_snapshot" not in plan
 
