@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""A decoder for Protocol Buffers messages of integers and byte strings. The hosts have no library for them."""
+"""Protocol Buffers messages of integers and byte strings. The hosts have no library for them."""
 
 from __future__ import annotations
 
@@ -51,6 +51,29 @@ def field(message: bytes, wanted: int) -> bytes:
             if number == wanted and isinstance(value, bytes):
                 return value
     return b""
+
+
+def encode(numbered_values: t.Mapping[int, t.Any]) -> bytes:
+    """Return the message with these fields."""
+    message = b""
+    for number, value in numbered_values.items():
+        if isinstance(value, bytes):
+            message += _encode_varint(number * 8 + BYTES) + with_length(value)
+        else:
+            message += _encode_varint(number * 8 + VARINT) + _encode_varint(value)
+    return message
+
+
+def with_length(value: bytes) -> bytes:
+    return _encode_varint(len(value)) + value
+
+
+def _encode_varint(value: int) -> bytes:
+    encoded = bytearray()
+    while value >= 0x80:
+        encoded.append(value & 0x7F | 0x80)
+        value >>= 7
+    return bytes([*encoded, value])
 
 
 def _whole_varint(message: bytes, position: int) -> tuple[int, int]:

@@ -2,10 +2,11 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The format in which a seal stores a value (BlobInfo), and its decryption with a known key."""
+"""The format in which a seal stores a value (BlobInfo), and its encryption with a known key."""
 
 from __future__ import annotations
 
+import os
 import traceback
 
 from ..._base import protobuf
@@ -17,6 +18,7 @@ IV = 2
 KEY_INFO = 5
 KEY_ID = 3
 WRAPPED_KEY = 5
+IV_SIZE = 12
 
 
 def decrypt_blob(key: bytes, blob: bytes) -> bytes | None:
@@ -35,6 +37,26 @@ def decrypt_aes_gcm(key: bytes, sealed: bytes, associated: bytes | None) -> byte
     except ImportError:
         raise MissingLibrary("cryptography", traceback.format_exc()) from None
     try:
-        return bytes(AESGCM(key).decrypt(sealed[:12], sealed[12:], associated))
+        return bytes(AESGCM(key).decrypt(sealed[:IV_SIZE], sealed[IV_SIZE:], associated))
     except (InvalidTag, ValueError):
         return None
+
+
+def replace_in_blob(key: bytes, blob: bytes, plaintext: bytes) -> bytes:
+    """Return a BlobInfo like `blob`, which `key` has decrypted, with other content."""
+    fields = dict(protobuf.fields(blob))
+    sealed = encrypt_aes_gcm(key, plaintext, None)
+    if fields.get(IV):
+        fields[IV] = sealed[:IV_SIZE]
+        fields[CIPHERTEXT] = sealed[IV_SIZE:]
+    else:
+        fields[CIPHERTEXT] = sealed
+    return protobuf.encode(fields)
+
+
+def encrypt_aes_gcm(key: bytes, plaintext: bytes, associated: bytes | None) -> bytes:
+    """Return a new IV and the ciphertext. The key has decrypted something before, so the library is there."""
+    from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # pylint: disable=import-outside-toplevel
+
+    iv = os.urandom(IV_SIZE)
+    return iv + bytes(AESGCM(key).encrypt(iv, plaintext, associated))

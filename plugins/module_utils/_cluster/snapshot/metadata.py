@@ -21,7 +21,7 @@ from ..._base import protobuf
 from ..._base.errors import ArchiveError, Refused
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product
 from ..._base.reading import json_or_none
-from ..seal.blob import KEY_ID, KEY_INFO, decrypt_aes_gcm, decrypt_blob
+from ..seal.blob import KEY_ID, KEY_INFO, decrypt_aes_gcm, decrypt_blob, encrypt_aes_gcm
 from ..seal.key_parser import share_bytes
 from ..seal.shamir import combine
 from . import archive as snapshot_archive
@@ -37,6 +37,7 @@ LEADER_LOCK = b"core/lock"
 AUDIT_TABLES = (b"core/audit", b"core/local-audit")
 NON_VOTERS = b"autopilot/non-voters"  # Only OpenBao has it: a JSON object whose keys are node IDs.
 KEPT = (SEAL_CONFIG, ROOT_KEY, ORIGIN, RECOVERY_KEY, KEYRING, NON_VOTERS, *AUDIT_TABLES)
+CATALOG = b"core/plugin-catalog/"  # The kind, name and version of an external plugin follow.
 # Field numbers of a record.
 KEY = 1
 VALUE = 2
@@ -129,6 +130,11 @@ class SnapshotContents:
         """Return the versions of OpenBao or Vault that have led the cluster."""
         names = [name for name in self._names if name.startswith(VERSIONS)]
         return sorted(name[len(VERSIONS) :].decode("utf-8", "replace") for name in names)
+
+    @property
+    def catalog(self) -> dict[bytes, bytes]:
+        """Return the encrypted records of the external plugins, by name."""
+        return {name: value for name, value in self._values.items() if name.startswith(CATALOG)}
 
     @property
     def non_voters(self) -> list[str]:
@@ -237,14 +243,18 @@ class SnapshotContents:
             entries += table["entries"] or ()
         return entries
 
-    def keyring(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> dict[bytes, bytes]:
-        """Return the barrier's keys by term, or none if neither the unseal keys nor a static seal key opens them."""
+    def possible_seal_keys(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> list[bytes]:
+        """Return the static `seal_keys`, and the key that the unseal keys are shares of."""
         keys = list(seal_keys)
         parts = _distinct_parts(shares)[: self.threshold]
         sizes = {len(part) for part in parts}
         if len(sizes) == 1 and parts[0]:
             keys.append(self._combined(parts))
-        stored = self._decrypt_with_any(ROOT_KEY, keys) or b""
+        return keys
+
+    def keyring(self, shares: t.Sequence[str], seal_keys: t.Sequence[bytes]) -> dict[bytes, bytes]:
+        """Return the barrier's keys by term, or none if neither the unseal keys nor a static seal key opens them."""
+        stored = self._decrypt_with_any(ROOT_KEY, self.possible_seal_keys(shares, seal_keys)) or b""
         try:
             root_key = base64.b64decode(json.loads(stored)[0])
             keyring = json.loads(self._opened(KEYRING, root_key))
@@ -263,6 +273,12 @@ class SnapshotContents:
         except (LookupError, ValueError):
             return {}
         return document if isinstance(document, dict) else {}
+
+    def with_document(self, name: bytes, keyring: t.Mapping[bytes, bytes], document: t.Mapping[str, t.Any]) -> bytes:
+        """Return the value that a readable record would have with this JSON object."""
+        head = self._values[name][:5]
+        associated_data = name if head[4] == 2 else None
+        return head + encrypt_aes_gcm(keyring[head[:4]], json.dumps(document).encode(), associated_data)
 
     def _opened(self, name: bytes, key: bytes) -> bytes:
         """Decrypt a record of the barrier, or return b"".
@@ -308,7 +324,7 @@ class SnapshotContents:
             self.entry(key, record.get(VALUE, b""))
 
     def _keeps(self, key: bytes) -> bool:
-        return key in KEPT
+        return key in KEPT or key.startswith(CATALOG)
 
     def entry(self, key: bytes, value: bytes) -> None:
         """Record one key in `folders` with its value.
