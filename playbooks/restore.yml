@@ -17,6 +17,9 @@
 #
 # Another product's snapshot is converted with holdfast_convert=true, or with the names in holdfast_leave_behind.
 #
+# The snapshot's mounts move to the versions of the plugins that the servers have. If they have none for a mount, the
+# restore needs holdfast_override=missing_plugins.
+#
 # OpenBao's standbys are resealed or restarted afterwards. If that is impossible, the run fails at its end.
 #
 # A restore also removes all tokens that were created after the snapshot. The run then asks holdfast_token_command
@@ -102,6 +105,8 @@
             state: restored
             force: "{{ holdfast_plan.allows_other_keys }}"
             allow_newer_token: "{{ holdfast_plan.allows_newer_token }}"
+            allow_missing_plugins: "{{ 'missing_plugins' in holdfast_plan.overrides }}"
+            confirms_mounts_later: true  # A mount that lacks its plugin fails the run at its end.
             new_login: "{{ holdfast_plan.new_login | default('nobody') }}"
             leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"
             take_over: "{{ _hf_take_over }}"
@@ -270,12 +275,6 @@
           the snapshot has other non-voters than this cluster. Run the playbook status, because the roles were
           not set: {{ _hf_roles.msg }}
         _hf_roles_failed: "{{ _hf_roles.msg is defined }}"
-
-    - name: Move the snapshot's mounts to the installed versions of their plugins
-      holdfast.raft.cluster_plan:
-        playbook: restore
-        step: move_mounts
-      when: holdfast_plugins | default([], true) | length > 0
 
 - name: Load the restored data on the standbys
   ansible.builtin.import_playbook: steps/reload_standbys.yml

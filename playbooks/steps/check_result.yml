@@ -44,3 +44,10 @@
             result:
               fingerprints: "{{ _hf_report.fingerprints }}"
           when: _hf_report.fingerprints | length > 0
+
+        - name: Fail if the run has left a mount without its plugin
+          ansible.builtin.fail:
+            msg: "{{ _hf_mount_error }}"
+          when: _hf_mount_error | length > 0
+          vars:
+            _hf_mount_error: "{{ _hf_mounts.error | default('') or _hf_moved.error | default('') }}"

@@ -31,7 +31,8 @@ notes:
     M(holdfast.raft.raft_bootstrap) does not take its token, and takes its C(url) as described for that module's
     C(url) and C(peers). M(holdfast.raft.raft_info) does not take its keys, and
     M(holdfast.raft.raft_dump) takes neither its keys nor its C(url). A restore with M(holdfast.raft.raft_snapshot)
-    takes its C(shares_file) only as the cluster's current keys, and does not run its C(shares_command).
+    takes its C(shares_file) only as the cluster's current keys, and runs its C(shares_command) only for a snapshot with
+    other plugins than the servers have.
   - With C(holdfast_api), a task that has C(async) is refused unless it also has C(delegate_to), such as C(localhost).
   - In C(module_defaults) for C(group/holdfast.raft.raft), set only the options that all modules have. These are
     O(ca_cert), O(ca_path), O(client_cert), O(client_key), O(tls_server_name), O(validate_certs), O(timeout), O(proxy),

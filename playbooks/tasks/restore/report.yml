@@ -32,5 +32,12 @@
     step: require_token
   register: holdfast_plan
 
+- name: Test the mounts of plugins, and move those that could not be read beforehand
+  holdfast.raft.cluster_plan:
+    playbook: restore
+    step: confirm_mounts
+  register: _hf_mounts
+  when: _hf_restored.unconfirmed_mounts | default({}) | dict2items | selectattr('value') | list | length > 0
+
 - name: Read the cluster's state
   ansible.builtin.import_tasks: ../show.yml

@@ -14,6 +14,7 @@ from .errors import NothingChanged
 
 VARIABLE = "holdfast_plugins"
 OLDEST_SERVER = (2, 6)  # the first OpenBao with plugins for seals
+NEEDS_REPLACEMENTS = (2, 7)  # the first OpenBao without the types of REPLACEMENTS
 FILE_PREFIX = "holdfast-plugin-"  # It tells these plugins from those that users install themselves.
 # The kind of a `plugin` block, by the first word of a plugin's name.
 KINDS = {"auth": "auth", "secrets": "secret", "database": "database", "kms": "kms"}
@@ -116,15 +117,20 @@ def versions_by_type(plugins: t.Iterable[Plugin]) -> dict[tuple[str, str], str]:
     return {(plugin.kind, name): plugin.version for plugin in plugins if plugin.kind != "kms" for name in plugin.types}
 
 
+def replacement(kind: str, type_name: str) -> str:
+    """Return the entry for a type that OpenBao has built in until 2.6, or "" for any other."""
+    for name, version in REPLACEMENTS.items():
+        plugin = Plugin(name, version)
+        if plugin.kind == kind and type_name in plugin.types:
+            return f"{name} {version}"
+    return ""
+
+
 def line_for(types: t.Collection[tuple[str, str]], plugins: t.Iterable[Plugin] = ()) -> str:
     """Return the inventory's line with `plugins` and those that provide these kinds and types, or "" if none does.
 
     Entries with a checksum are left to the user.
     """
-    added = []
-    for name, version in REPLACEMENTS.items():
-        plugin = Plugin(name, version)
-        if any((plugin.kind, type_name) in types for type_name in plugin.types):
-            added.append(f"{name} {version}")
+    added = sorted({replacement(kind, type_name) for kind, type_name in types} - {""})
     kept = ["…" if plugin.checksum else f"{plugin.name} {plugin.version[1:]}" for plugin in plugins]
     return f"`{VARIABLE}: [{', '.join([*kept, *added])}]`" if added else ""

@@ -69,6 +69,7 @@ RUNNING_REKEY = Check("running_rekey", "cancel a rekey that someone else has beg
 OVERWRITE_FILE = Check("overwrite_file", "overwrite a file that is no backup of this cluster")
 NEWER_TOKEN = Check("newer_token", "restore a snapshot in which its own token is not valid")
 MISSING_KEYS = Check("missing_keys", "restore a snapshot without its keys, if the servers are to be left sealed")
+MISSING_PLUGINS = Check("missing_plugins", "restore a snapshot with mounts for which the servers have no plugin")
 SNAPSHOT_SEAL = Check("snapshot_seal", "rebuild from a snapshot whose seal is not in holdfast_seal")
 
 # All of the above, by name.

@@ -15,6 +15,7 @@ import typing as t
 from .._base import kv
 from .._base.errors import Forbidden, NotFound, Sealed
 from .._base.products import version_numbers
+from .._base.text import shortened
 from . import plugin_catalog
 from .plugin_catalog import Json
 
@@ -22,6 +23,9 @@ LATEST = "latest"
 # That version also reloads a plugin on the standbys, and can reload a mount that lacked its plugin.
 HAS_LATEST = (2, 7)
 RELOAD = "sys/plugins/reload/backend"
+MAX_PATHS = 5
+FINISH = "To finish, run the playbook build with a token that may list, tune and reload the mounts"
+READ_ONLY = "{} is read-only until the leader changes. Run the playbook rolling_restart"
 Versions = t.Mapping[tuple[str, str], str]  # by the kind and the type of a plugin
 
 
@@ -55,10 +59,18 @@ def has_latest(server_versions: t.Iterable[str]) -> bool:
     return min(map(version_numbers, server_versions), default=()) >= HAS_LATEST
 
 
+def describe_sealed(paths: t.Sequence[str]) -> str:
+    """Return the error for mounts or namespaces that a namespace's own seal has kept from moving."""
+    return (
+        f"A sealed namespace has kept mounts from moving to the servers' plugins: {shortened(paths, MAX_PATHS)}. "
+        "Unseal that namespace"
+    )
+
+
 class PluginMounts:
     """The mounts of some plugins in all namespaces. `get` returns the data at a path, and `put` writes there.
 
-    `denied` names the paths that the token may not read. A sealed namespace is left out.
+    `denied` names the paths that the token may not read. `sealed` has the sealed namespaces, which are left out.
     """
 
     def __init__(self, get: t.Callable[[str], Json], put: t.Callable[[str, Json], object], versions: Versions) -> None:
@@ -66,6 +78,7 @@ class PluginMounts:
         self._put = put
         self._versions = versions
         self.denied: list[str] = []
+        self.sealed: list[str] = []
         self.catalog: list[Json] = list(self._read(plugin_catalog.PATH).get("detailed") or ())
         self.mounts = list(self._in_namespace(""))
 
@@ -85,6 +98,7 @@ class PluginMounts:
                 yield from self._in_namespace(namespace + child)
             except Sealed:
                 self._read(f"{namespace}sys/mounts")  # This fails if more than the child is sealed.
+                self.sealed.append(namespace + child)
 
     def _mount(self, namespace: str, path: str, kind: str, name: str, entry: Json) -> t.Iterator[Mount]:
         if wanted := self._versions.get((kind, name)):

@@ -22,6 +22,7 @@ from .._base.products import HOLDFAST, kind_of
 from .._http.client import Client
 
 RENEWAL_TIMEOUT_S = 3.0  # A leader that has just lost its quorum answers no write.
+MAX_BATCH_TTL_S = 900
 ENDED = (
     "this cluster does not know that token: it has expired, is used up, was revoked, or is another cluster's. Give "
     "another one (token_file; for playbooks holdfast_token_file or BAO_TOKEN)"
@@ -99,6 +100,22 @@ def restricted_kind(client: Client) -> str:
     if token_info.get("type") == "batch":
         return "a batch token"
     return "a token with a limited number of uses" if _number(token_info, "num_uses") else ""
+
+
+def create_for_restore(client: Client, seconds: float) -> str:
+    """Return a batch token with the policies of the client's token, or "" if it may create none.
+
+    No server stores it, so it outlasts a restore of the cluster's own data. Nobody can revoke it, so it is short-lived.
+    """
+    token_info = _lookup_self(client)
+    policies = [*(token_info.get("policies") or ()), *(token_info.get("identity_policies") or ())]
+    if not policies or "root" in policies:
+        return ""
+    request = {"type": "batch", "policies": policies, "ttl": f"{int(min(seconds, MAX_BATCH_TTL_S))}s"}
+    try:
+        return str((client.put("auth/token/create-orphan", request).body.get("auth") or {}).get("client_token", ""))
+    except ApiError:
+        return ""
 
 
 def check_survives_restore(client: Client, path: str, made: int) -> None:

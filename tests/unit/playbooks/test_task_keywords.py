@@ -211,6 +211,7 @@ DANGEROUS = re.compile(r"force|take_over|convert|partial|overridden|optional|reb
 CONSENTS = {
     "allow_damage": "damaged_files",
     "allow_ephemeral": "holdfast_allow_ephemeral",
+    "allow_missing_plugins": "missing_plugins",
     "allow_newer_token": "allows_newer_token",
     "allow_unmount": "holdfast_confirm",
     "convert": "holdfast_convert",

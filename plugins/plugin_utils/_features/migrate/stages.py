@@ -223,6 +223,7 @@ class Migration:
             state="restored",
             force=True,
             take_over=True,
+            allow_missing_plugins=True,  # The examination has judged the mounts.
             backup=False,
             shares_file=clusters.keys,
             seal_key_file=new.seal_key or None,

@@ -28,7 +28,7 @@ from ..restore.standbys import keeps_cluster_keys
 from ..snapshot import histories, holders, job_tokens
 from ..status import leaders
 from ..status.show import as_message
-from . import old_servers, saved_snapshots
+from . import old_servers, planned_servers, saved_snapshots
 from .plan import RebuildPlan
 
 MANUAL = "docs/operate/rebuild.md"
@@ -137,6 +137,8 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
         shares_file=keys.shares_file,
         shares_command=keys.shares_command,
         seal_key_file=inputs.seal_key or None,
+        planned_servers=planned_servers.describe(inputs),
+        allow_missing_plugins=overrides.MISSING_PLUGINS.name in inputs.override_names,
     )
     _check_seal(inputs, snapshot)
     if error := _mismatch(inputs, snapshot):

@@ -11,15 +11,15 @@ import typing as t
 from ....module_utils._base import symptoms
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep, printed
+from ....module_utils._cluster.snapshot.restored_mounts import RESTORED
 from ..._plan import command_line, logins, restore_record
 from ..._plan.changes import result_of
 from ..._plan.inventory.values import Variables
 from ..._plan.plan import Plan
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
+from . import mounts
 from .plan import RestorePlan
-
-RESTORED = "The data is restored, so do not restore again"
 
 
 def with_outcome(inputs: RunInputs, plan: RestorePlan, error: str) -> str:
@@ -45,7 +45,9 @@ def login_error(inputs: RunInputs, plan: RestorePlan) -> RaftError:
     """Record that the run has no token for the rest of its work, and return the error with the command for that."""
     standby_error = plan.get("standby_error", "")
     playbooks = ["rolling_restart"] if standby_error else []
-    if result_of(inputs, "_hf_restored").get("unset_roles") and not inputs.foreign(installs=True):
+    unconfirmed = mounts.unconfirmed(inputs)
+    needs_build = result_of(inputs, "_hf_restored").get("unset_roles") or unconfirmed.plugins or unconfirmed.namespaces
+    if needs_build and not inputs.foreign(installs=True):
         playbooks.append("build")
     if plan.get("schedule") == "present":
         playbooks.append("snapshot_schedule")
@@ -58,6 +60,8 @@ def login_error(inputs: RunInputs, plan: RestorePlan) -> RaftError:
         restore_record.await_login(inputs, needs_warning=bool(standby_error))
     if standby_error:
         state += ". Its standbys still have the old data, so keep clients away from them"
+    if unconfirmed.cause:
+        state += f". {unconfirmed.cause}. A login through such a plugin fails for now, whatever its password"
     return RaftError(logins.error(inputs, state, command, plan["login_error"]), symptoms.EXPLAINED)
 
 

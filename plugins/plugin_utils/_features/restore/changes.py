@@ -9,6 +9,8 @@ from __future__ import annotations
 import os
 import typing as t
 
+from ....module_utils._base.text import shortened
+from ....module_utils._cluster.plugin_mounts import MAX_PATHS
 from ..._plan.changes import result_of
 from ..._plan.playbook import Change
 from ..._plan.run_inputs import RunInputs
@@ -32,6 +34,10 @@ def of_restore(inputs: RunInputs, plan: RestorePlan) -> t.Iterator[Change]:
     lost_urls = lost_in_restore(inputs)
     updated = [host for host in inputs.wanted if inputs.members[host].url not in lost_urls]
     yield Change(f"replaced the data with that of {snapshot}", started=unsealed, updated=updated)
+    moved = list(result_of(inputs, "_hf_restored").get("moved_mounts", ()))
+    moved += result_of(inputs, "_hf_mounts").get("moved", ())
+    if moved:
+        yield Change(f"moved {shortened(moved, MAX_PATHS)} to the servers' plugins")
     yield from of_outcome(inputs)
     yield from of_jobs(inputs, plan)
     yield from of_missing_snapshot(inputs, plan)

@@ -10,14 +10,12 @@ from ....module_utils._base import overrides
 from ..._plan import validation, written_paths, zones
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
-from ..servers import plugin_change
-from . import aftermath, attempts, changes, rules, steps
+from . import aftermath, attempts, changes, mounts, rules, steps
 
 RESTORE = Playbook[RunInputs](
     "restore",
     variables=(
         "holdfast_allow_ephemeral",
-        "holdfast_plugins",
         "holdfast_seal",
         "holdfast_audit",
         "holdfast_postgresql_controller_url",
@@ -33,7 +31,7 @@ RESTORE = Playbook[RunInputs](
         "holdfast_leave_behind",
         "holdfast_confirm",
     ),
-    overrides=(overrides.NEWER_TOKEN, overrides.MISSING_KEYS),
+    overrides=(overrides.NEWER_TOKEN, overrides.MISSING_KEYS, overrides.MISSING_PLUGINS),
     rules=(
         validation.check_in_service,
         zones.check_active_zone,
@@ -53,8 +51,8 @@ RESTORE = Playbook[RunInputs](
         "begin_restore": Step(attempts.begin_restore),
         "forget_attempt": Step(attempts.forget_attempt),
         "keep_history": Step(attempts.keep_history),
-        "move_mounts": Step(plugin_change.move_restored_mounts),
         "require_token": Step(steps.require_token, Stage.REVISE),
+        "confirm_mounts": Step(mounts.confirm_mounts),
         "check_result": Step(attempts.check_result),
     },
     written_paths=written_paths.of_restore,

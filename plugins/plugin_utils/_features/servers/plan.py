@@ -120,6 +120,8 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     adding_plugins: list[str]  # the servers that first restart with their old version and with all plugins
     preparing_mounts: list[str]  # the hosts of the run, if it tunes the mounts before the restarts
     mounts_at_risk: list[str]  # the mounts that would fail unless they move before the restarts
+    strands_mounts: bool  # The run takes away a version of a plugin or a built-in type, which a mount may ask for.
+    hidden_mounts: list[str]  # the sealed namespaces, and the mounts at risk that the restarts have sealed
     moves_mounts: bool  # All servers have the plugins at the end, and the run moves the mounts to them.
     reloads_mounts: bool  # The run changes the plugins or the version, so it reloads all their mounts.
     # A change of the version

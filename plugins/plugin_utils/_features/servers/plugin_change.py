@@ -14,21 +14,20 @@ import functools
 import typing as t
 
 from ....module_utils._base import managed_plugins, overrides
-from ....module_utils._base.errors import Forbidden, NothingChanged, RaftError
+from ....module_utils._base.errors import ApiError, Forbidden, NothingChanged, RaftError
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Preflight
 from ....module_utils._base.text import shortened
 from ....module_utils._cluster import capabilities, module_base, plugin_mounts
-from ....module_utils._cluster.plugin_mounts import LATEST, Mount, PluginMounts, Versions
+from ....module_utils._cluster.plugin_mounts import LATEST, MAX_PATHS, Mount, PluginMounts, Versions
+from ..._plan import command_line
 from ..._plan.inventory.values import RunVariables
 from ..._plan.modules import RunModule
-from ..._plan.plan import ModuleResult, Plan
+from ..._plan.plan import ModuleResult
 from ..._plan.run_inputs import RunInputs
 from ..status import leaders
 from . import version_change
 from .plan import BuildPlan
-
-MAX_PATHS = 5
 
 
 def wanted_versions(inputs: RunInputs) -> Versions:
@@ -56,6 +55,10 @@ def plan_change(
     plan: BuildPlan = {"moves_mounts": is_complete and bool(preflight["token"])}
     new_version = version_change.detect(inputs, [*starting, *restarting])
     is_changed = new_version.hosts or version_change.with_other_plugins(inputs, [*starting, *restarting])
+    uses_latest = plugin_mounts.has_latest(preflight["versions"])
+    replaces_types = any(managed_plugins.replacement(kind, name) for kind, name in versions)
+    loses_types = replaces_types and not uses_latest and plugin_mounts.has_latest(new_version.new_builds)
+    plan["strands_mounts"] = bool(is_changed) and (loses_types or _drops_a_version(inputs, versions))
     if not (is_changed and preflight["has_leader"] and preflight["token"]):
         return plan
 
@@ -69,7 +72,6 @@ def plan_change(
     if is_complete:
         _check_catalog(inputs, survey, versions)
     _check_token(run_module, survey.mounts)
-    uses_latest = plugin_mounts.has_latest(preflight["versions"])
     at_risk = []
     for mount in survey.mounts:
         could_fail = mount.pinned not in (mount.wanted, LATEST) and (mount.pinned or new_version.hosts)
@@ -77,6 +79,7 @@ def plan_change(
             at_risk.append(mount)
     plan.update({"preparing_mounts": list(inputs.play_hosts), "reloads_mounts": True})
     plan["mounts_at_risk"] = [mount.label for mount in at_risk]
+    plan["hidden_mounts"] = survey.sealed if plan["strands_mounts"] else []
     if at_risk:
         _check_first_round(preflight, at_risk, is_complete)
     if at_risk and not inputs.check_mode:
@@ -86,14 +89,24 @@ def plan_change(
     return plan
 
 
+def _declared(inputs: RunInputs) -> list[list[str]]:
+    """Return the kind, name and version of each plugin that a host's installed configuration registers."""
+    declared: list[list[str]] = []
+    for host in inputs.wanted:
+        declared += inputs.registered(host).inspection.get("registered_plugins", ())
+    return declared
+
+
+def _drops_a_version(inputs: RunInputs, versions: Versions) -> bool:
+    return any(versions.get((kind, name), version) != version for kind, name, version in _declared(inputs))
+
+
 def _check_catalog(inputs: RunInputs, survey: PluginMounts, versions: Versions) -> None:
     """Refuse a version from the API. If it is the wanted one, no server could lead. A newer one would be `latest`.
 
     The catalog's list does not tell the origin, so the hosts' configurations do.
     """
-    declared: list[list[str]] = []
-    for host in inputs.wanted:
-        declared += inputs.registered(host).inspection.get("registered_plugins", ())
+    declared = _declared(inputs)
     for plugin in survey.catalog:
         wanted = versions.get((plugin["type"], plugin["name"]))
         version = "" if plugin.get("builtin") else plugin.get("version", "")
@@ -142,7 +155,7 @@ def prepare_mounts(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) ->
     nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
     uses_latest = plugin_mounts.has_latest(node.version for node in nodes.values() if node.version)
 
-    def prepare(caller: module_base.Caller) -> None:
+    def prepare(caller: module_base.Caller) -> list[str]:
         survey = _survey(caller, wanted_versions(inputs))
         for mount in survey.mounts:
             if mount.pinned in (mount.wanted, LATEST):
@@ -156,51 +169,70 @@ def prepare_mounts(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) ->
                     f"{mount.label} cannot move to {mount.name} {mount.wanted}, because the leader has not registered "
                     "that plugin. Run again"
                 )
+        seen = [mount.label for mount in survey.mounts]
+        return [label for label in plan["mounts_at_risk"] if label not in seen]
 
-    run_module(prepare)
+    # The first round of restarts seals a namespace that has its own seal.
+    entries: BuildPlan = {"hidden_mounts": [*plan["hidden_mounts"], *run_module(prepare)]}
     if not plan.get("adding_plugins"):
-        return {"entries": {}}
+        return {"entries": entries}
     leading = [host for host, node in nodes.items() if node.is_leader]
     restarting = sorted(plan["restarting"], key=lambda host: host in leading)
-    entries: BuildPlan = {"restarting": restarting, "handing_over": [], "departing_leader": "".join(leading[:1])}
+    entries.update({"restarting": restarting, "handing_over": [], "departing_leader": "".join(leading[:1])})
     if plan.get("retried_successors"):  # The former leader is a possible successor now.
         entries["retried_successors"] = [host for host in restarting if host not in leading]
     return {"entries": entries}
 
 
-def move_mounts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
-    """Let every mount run the version of holdfast_plugins. After a restore, it may ask for any earlier one."""
+def move_mounts(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
+    """Let every mount run the version of holdfast_plugins. With an `error`, the run goes on, and fails at its end."""
     versions = wanted_versions(inputs)
-    is_changed = t.cast(BuildPlan, plan).get("reloads_mounts")
+    is_changed = plan.get("reloads_mounts")
     if not versions or (inputs.check_mode and not is_changed):
         return {"moved": []}
     nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
     uses_latest = plugin_mounts.has_latest(node.version for node in nodes.values() if node.version)
     # A standby that serves reads has loaded its plugins before the new leader registered them.
     reloads_all = uses_latest and is_changed
+    moved: list[str] = []
 
     def move(caller: module_base.Caller) -> list[str]:
         survey = _survey(caller, versions)
         if inputs.check_mode:  # The leader has not registered the new versions.
-            return [mount.label for mount in survey.mounts if reloads_all or not mount.is_current]
-        mounts = survey.mounts if reloads_all else survey.outdated()
-        for mount in mounts:
-            survey.move(mount, uses_latest)
+            moved.extend(mount.label for mount in survey.mounts if reloads_all or not mount.is_current)
+            return []
+        errors = []
+        for mount in survey.mounts if reloads_all else survey.outdated():
+            try:
+                survey.move(mount, uses_latest)
+            except ApiError as exc:
+                errors.append(f"{mount.label} was not moved to {mount.name} {mount.wanted} ({exc})")
+                continue
+            moved.append(mount.label)
             if mount.pinned and not uses_latest and not survey.is_registered(mount, mount.pinned):
-                inputs.warn(f"{mount.label} is read-only until the leader changes. Run the playbook rolling_restart")
-        return [mount.label for mount in mounts]
+                inputs.warn(plugin_mounts.READ_ONLY.format(mount.label))
+        return [*errors[:MAX_PATHS], *_describe_unseen(inputs, plan, survey)]
 
-    moved = run_module(move)
-    return {"changed": bool(moved), "moved": moved}
+    errors = run_module(move)
+    return {"changed": bool(moved), "moved": moved, "error": with_command(inputs, errors) if errors else ""}
 
 
-def move_restored_mounts(inputs: RunInputs, run_module: RunModule, plan: Plan) -> ModuleResult:
-    """Move the mounts of a snapshot. A failure only warns, because the restore must go on to its own checks."""
-    try:
-        return move_mounts(inputs, run_module, plan)
-    except RaftError as exc:
-        inputs.warn(f"The mounts were not moved to the plugins of holdfast_plugins ({exc}). Run the playbook build")
-        return {"moved": []}
+def _describe_unseen(inputs: RunInputs, plan: BuildPlan, survey: PluginMounts) -> t.Iterator[str]:
+    """Yield an error for the mounts that may have lost their plugin in this run, and that the survey does not show."""
+    if not plan.get("strands_mounts"):
+        return
+    # A run that began without a leader has seen no namespace.
+    hidden = [path for path in plan.get("hidden_mounts", survey.sealed) if path.startswith(tuple(survey.sealed))]
+    if hidden:
+        yield plugin_mounts.describe_sealed(hidden)
+    if survey.denied and not inputs.use_override(overrides.MOUNT_TYPES):
+        yield f"Mounts may lack their plugins, and the token may not read {shortened(survey.denied, MAX_PATHS)}"
+
+
+def with_command(inputs: RunInputs, errors: t.Sequence[str]) -> str:
+    """Return the error with which a run ends that has left mounts without their plugins."""
+    command = command_line.for_this_inventory("build", inputs.variables)
+    return f"{'. '.join(errors)}. {plugin_mounts.FINISH}:\n{command}"
 
 
 def _survey(caller: module_base.Caller, versions: Versions) -> PluginMounts:

@@ -8,7 +8,12 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Forbidden, NotFound, RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import (
+    Forbidden,
+    NotFound,
+    RaftError,
+    Sealed,
+)
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import plugin_change
 
 HOSTS = ["a", "b", "c"]
@@ -27,6 +32,7 @@ class Cluster:
         self.from_api = []
         self.capabilities = ["root"]
         self.denied = ""
+        self.is_sealed = False
         inspection = {
             "has_data": True,
             "changes_plugins": True,
@@ -42,6 +48,7 @@ class Cluster:
             use_override=lambda _check: False,
         )
         monkeypatch.setattr(plugin_change.module_base, "cluster_of", lambda _caller: mock.Mock(leader=lambda: self))
+        monkeypatch.setattr(plugin_change.command_line, "for_this_inventory", lambda name, _variables: f"run {name}")
         monkeypatch.setattr(plugin_change.leaders, "read_nodes", lambda *_arguments: self._nodes())
 
     def _declared(self):
@@ -59,6 +66,8 @@ class Cluster:
         }
         if path == self.denied:
             raise Forbidden("", 403, "")
+        if self.is_sealed and path.startswith("team/"):
+            raise Sealed("", 503, "")
         if path not in data:
             raise NotFound("", 404, "")
         return types.SimpleNamespace(data=data[path])
@@ -66,6 +75,8 @@ class Cluster:
     def put(self, path, body):
         if path == "sys/capabilities-self":
             return types.SimpleNamespace(data=dict.fromkeys(body["paths"], self.capabilities))
+        if path == self.denied:
+            raise Forbidden("", 403, "")
         if path == "team/sys/mounts/auth/staff/tune":
             assert body["plugin_version"] in (*self.registered, *(["latest"] if self.version >= "2.7" else []))
             self.mount.update(body)
@@ -121,7 +132,7 @@ def test_a_mount_works_under_every_leader(monkeypatch, version, pinned, new_vers
 
     cluster.version = new_version
     cluster.elect(NEW)
-    plugin_change.move_mounts(cluster.inputs, _call, plan)
+    assert not plugin_change.move_mounts(cluster.inputs, _call, plan)["error"]
     assert (cluster.mount["plugin_version"], cluster.mount["running_plugin_version"]) == (pinned_afterwards, NEW)
     assert not plugin_change.move_mounts(cluster.inputs, _call, {})["changed"]
 
@@ -136,11 +147,45 @@ def test_a_dry_run_names_the_mounts_that_would_move(monkeypatch, version, pinned
     assert (result["changed"], result["moved"], cluster.mount) == (True, ["team/auth/staff/"], before)
 
 
-def test_a_restored_mount_gets_the_installed_version(monkeypatch):
-    cluster = Cluster(monkeypatch, "2.7.4", OLD)
-    cluster.registered = [NEW]
-    assert plugin_change.move_restored_mounts(cluster.inputs, _call, {})["moved"] == ["team/auth/staff/"]
+@pytest.mark.parametrize(
+    ("version", "pinned", "new_version", "sealed_from", "named"),
+    [
+        ("2.6.6", "", "2.7.4", "plan", "team/"),
+        ("2.6.6", "", "2.7.4", "prepare", "team/auth/staff/"),
+        ("2.6.6", "", "2.7.4", "move", ""),
+        ("2.6.5", "", "2.6.6", "plan", ""),
+        ("2.7.4", OLD, "2.7.4", "plan", "team/"),
+        ("2.7.4", OLD, "2.7.4", "move", ""),
+    ],
+)
+def test_a_mount_that_a_sealed_namespace_has_kept_from_moving_fails_the_run(
+    monkeypatch, version, pinned, new_version, sealed_from, named
+):
+    cluster = Cluster(monkeypatch, version, pinned, new_version)
+    cluster.is_sealed = sealed_from == "plan"
+    plan = cluster.plan()
+    cluster.registered = [*cluster.registered, NEW] if plan.get("adding_plugins") else cluster.registered
+    cluster.is_sealed = sealed_from != "move"
+    plan.update(plugin_change.prepare_mounts(cluster.inputs, _call, plan)["entries"])
+    cluster.version, cluster.registered, cluster.is_sealed = new_version, [NEW], True
+    error = plugin_change.move_mounts(cluster.inputs, _call, plan)["error"]
+    if not named:
+        assert not error
+        return
+    assert f": {named}. Unseal" in error
+    assert error.endswith("run build")
+    cluster.is_sealed = False
+    assert plugin_change.move_mounts(cluster.inputs, _call, {})["moved"] == ["team/auth/staff/"]
     assert cluster.mount["running_plugin_version"] == NEW
+
+
+@pytest.mark.parametrize("denied", ["team/sys/auth", "team/sys/mounts/auth/staff/tune"])
+def test_a_denied_move_is_left_to_the_end_of_the_run(monkeypatch, denied):
+    cluster = Cluster(monkeypatch, "2.7.4", OLD)
+    plan = cluster.plan()
+    cluster.registered, cluster.denied = [NEW], denied
+    result = plugin_change.move_mounts(cluster.inputs, _call, plan)
+    assert (result["moved"], result["error"].endswith("run build")) == ([], True)
 
 
 @pytest.mark.parametrize(
