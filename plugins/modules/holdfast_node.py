@@ -635,6 +635,12 @@ raft_address:
   type: str
   sample: 192.0.2.11:8201
   version_added: 0.9.0
+losses:
+  description: Private. The error for each loss that a playbook's plan must accept or refuse, by its name.
+  returned: O(state) is V(planned)
+  type: dict
+  sample: {}
+  version_added: 0.12.0
 set_variables:
   description: Private. The lasting variables that the server's configuration records after this run.
   returned: O(state) is V(present), V(planned) or V(restarted)
@@ -718,8 +724,11 @@ def read_identity(directory: str) -> identity.Stored:
 
 def _check_address(instance: Instance) -> None:
     directory = DataDirectory(instance.paths.data)
-    if not directory.has_peers():  # That file of a recovery replaces the stored addresses.
-        losses.check_address(instance, read_identity(instance.paths.data).addresses, bool(directory.lost_members()))
+    if instance.kind == HOLDFAST or directory.has_peers():  # That file of a recovery replaces the stored addresses.
+        return
+    is_fenced = bool(directory.lost_members())
+    if is_fenced or losses.leaves_address(instance):  # Reading the log is slow.
+        losses.check_address(instance, read_identity(instance.paths.data).addresses, is_fenced)
 
 
 def run(module: AnsibleModule) -> Inspection:
@@ -754,8 +763,7 @@ def run(module: AnsibleModule) -> Inspection:
         if not controller_inputs.get("playbook_checks_id"):
             waits = state != "planned" and not restarts and instance.service.running() is not None
             identity.check(instance, read_identity, waits)
-        if losses.leaves_address(instance):
-            _check_address(instance)
+        _check_address(instance)
         instance.plugins.require(needs_content=not instance.changes.dry or "mounts" in controller_inputs)
         if "mounts" in controller_inputs:
             check_new_version(node, controller_inputs["mounts"])
@@ -782,6 +790,7 @@ def _as_plan(inspection: Inspection, instance: Instance, network: NetworkFacts) 
     inspection["planned"] = instance.changes.done
     inspection["done"] = []
     inspection["network"] = network
+    inspection["losses"] = instance.reported_losses
     inspection["lost_members"] = DataDirectory(instance.paths.data).lost_members()
     if inspection["has_data"] and instance.kind != HOLDFAST:  # Only holdfast learns a new address.
         stored_addresses = read_identity(instance.paths.data).addresses

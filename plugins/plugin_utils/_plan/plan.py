@@ -49,6 +49,7 @@ class Plan(t.TypedDict, total=False):
     policies: list[str]  # those that the playbook's token needs
     judged_losses: list[str]  # the losses that holdfast_node need not refuse
     accepted_losses: list[str]  # those that the plan has accepted, because it knows more than one host
+    accepted_by_host: dict[str, list[str]]  # those that it has accepted for single hosts
     keeping_programs: list[str]  # the hosts that keep their version and plugins, because no leader can check others
     keeping_files: list[str]  # the hosts that keep their settings too, apart from what they need in order to serve
     is_repair: bool  # The installed servers cannot lead, so all get the inventory at once.

@@ -85,7 +85,7 @@ class Playbook(t.Generic[InputsT]):
     includes: tuple[Playbook[InputsT], ...] = ()
     # Its own checks that holdfast_override can name. It also has those of the playbooks that it includes.
     overrides: tuple[Check, ...] = ()
-    # The losses that holdfast_node need not refuse, because the plan judges them or the playbook cannot cause them.
+    # The losses that holdfast_node need not refuse on any host, because the playbook cannot cause them or knows more.
     judged_losses: tuple[str, ...] = ()
     # The checks before any server is contacted. Each returns an error message, or an empty string.
     rules: tuple[t.Callable[[InputsT], str], ...] = ()

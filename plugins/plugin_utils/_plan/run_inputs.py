@@ -17,7 +17,7 @@ from ansible.errors import AnsibleError
 
 from ...module_utils._base.errors import RaftError
 from ...module_utils._base.hcl import TRUE, means_true
-from ...module_utils._base.overrides import Check
+from ...module_utils._base.overrides import OLDER_CERTIFICATES, OTHER_CA, Check
 from ...module_utils._base.text import assignment
 from ...module_utils._cluster.backup.schedule import Schedule
 from .inventory.hosts import Member, active_zone_of, check_host, check_role_only_variables, evaluate_settings, zone_of
@@ -58,6 +58,7 @@ class RunInputs:
     check_mode: bool = False
     result: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict)
     used_overrides: list[Check] = dataclasses.field(default_factory=list)
+    accepted_by_host: dict[str, list[str]] = dataclasses.field(default_factory=dict)  # See `accept_loss`.
     as_written: t.Callable[[str], Variables] = lambda _host: {}
     import_names: t.Collection[str] = ()
     has_checked_hosts: bool = False
@@ -103,6 +104,16 @@ class RunInputs:
             return False
         self.used_overrides.append(check)
         return True
+
+    def hosts_losing(self, check: Check) -> list[str]:
+        """Return the hosts whose inspection has reported this loss, unless it is accepted."""
+        hosts = [host for host in self.play_hosts if check.name not in self.accepted_by_host.get(host, ())]
+        return [host for host in hosts if check.name in self.registered(host).inspection.get("losses", ())]
+
+    def accept_loss(self, check: Check, hosts: t.Iterable[str]) -> None:
+        """Let holdfast_node go on for these hosts. The run is refused for a reported loss that its plan leaves open."""
+        for host in hosts:
+            self.accepted_by_host.setdefault(host, []).append(check.name)
 
     def registered(self, host: str) -> Registered:
         """Return the results that earlier tasks have registered for a host."""
@@ -364,13 +375,16 @@ class RunInputs:
         """Return the plan as plain data for the playbooks."""
         play_servers = self.servers(host for host in self.play_hosts if host in self.groups[self.group])
         schedule_state = self.schedule_state if self.has_systemd else ""
+        judged_losses = self.playbook.all_judged_losses
+        if self.variables.flag("holdfast_pki_new_ca"):
+            judged_losses += [OTHER_CA.name, OLDER_CERTIFICATES.name]
         return {
             "made_at": time.time(),  # An unreachable host keeps an older plan, so the newest one counts.
             "playbook": self.playbook.name,
             "builds": self.playbook.builds,
             "policies": list(self.playbook.policies),
             "overridable": [check.name for check in self.playbook.overrides],
-            "judged_losses": self.playbook.all_judged_losses,
+            "judged_losses": judged_losses,
             "name": self.name,
             "group": self.group,
             "home": self.paths.home,

@@ -10,7 +10,7 @@ import typing as t
 
 from ...module_utils._base import symptoms
 from ...module_utils._base.ephemeral import in_ci, in_execution_environment, under_runner
-from ...module_utils._base.errors import RaftError
+from ...module_utils._base.errors import NothingChanged, RaftError
 from .._ansible.generated import GeneratedFiles
 from .._features.status import closing, leaders, successors
 from .._plan import advice, cluster_settings, expiry, installed, jobs, lock, written_paths
@@ -56,7 +56,10 @@ def run_step(
 
     result = _call(step, inputs, run_module, plan)
     if step.stage is Stage.PLAN:
+        _check_losses(inputs, plan)
         _protect_new_keys(inputs, run_module, t.cast(Plan, result))
+    if step.stage and (accepted := inputs.accepted_by_host or (not is_first and plan.get("accepted_by_host"))):
+        result["accepted_by_host"] = accepted
     if step.stage:
         result = {**inputs.described(), **closing_plan, **_predictions(inputs, plan, is_first), **result}
     if step.stage is Stage.PLAN and closing_plan:
@@ -120,6 +123,17 @@ def _validate(
             installed.check(inputs, playbook.written_paths(inputs))
     if stage is Stage.PLAN and playbook.creates_cluster:
         _check_new_cluster(inputs, run_module)
+
+
+def _check_losses(inputs: RunInputs, plan: Plan) -> None:
+    """Raise NothingChanged for a loss that a host's inspection has reported, and that the plan has not accepted."""
+    for host in inputs.play_hosts:
+        inspection = inputs.registered(host).inspection
+        if inspection.get("plan_made_at") != plan.get("made_at"):  # An earlier playbook has left it.
+            continue
+        for name, error in inspection.get("losses", {}).items():
+            if name not in inputs.accepted_by_host.get(host, ()):
+                raise NothingChanged(error)
 
 
 def _protect_new_keys(inputs: RunInputs, run_module: RunModule, plan: Plan) -> None:

@@ -22,7 +22,7 @@ OPTIONS = {
     "raft_rekey": {"rotate_root_key": True, "allow_ephemeral": True},
     "raft_gate": {"allow_damage": True, "leave_sealed": True},
     "raft_unseal": {"wait": False},
-    "preflight": {"older_certificates": True, "allow_ephemeral": True},
+    "preflight": {"allow_ephemeral": True},
     "holdfast_node": {"audit_log_days": 7},
 }
 TAKES_KEYS = ("raft_join", "raft_snapshot", "raft_dump", "preflight")
@@ -33,7 +33,6 @@ LIFTED_BY = {
     "allow_ephemeral": "inside an execution environment",
     "backup": "set backup=false|could not be saved before the restore|no file can be created in",
     "leave_sealed": "has been removed from the cluster",
-    "older_certificates": "certificate is newer than",
     "wait": "has been removed from the cluster|is sealed and uses auto-unseal",
     "shares": "give the unseal keys, or unseal it first",
 }

@@ -11,7 +11,6 @@ import typing as t
 
 from ansible.module_utils.parsing.convert_bool import boolean
 
-from ..._base import overrides
 from ..._base.errors import MissingLibrary, RaftError, Refused
 from ..._base.symptoms import ADVISED, UNREACHED, unreached
 from ..._cluster.models import Node
@@ -60,7 +59,7 @@ def check_rejections(nodes: t.Iterable[Node], settings: Settings, address_advice
 def check_certificates(request: Request, ca_cert: str) -> bool:
     """Return whether the run will issue or renew certificates.
 
-    Raises Refused if a required certificate is missing, or is older than the one on the host.
+    Raises Refused if a required certificate is missing, or if a new one would bring back a retired key.
     """
     options = request.pki or {}
     try:
@@ -80,11 +79,9 @@ def check_certificates(request: Request, ca_cert: str) -> bool:
     ca_checks.check_there(supplied)
 
     if not request.new_ca:
-        reissued = {entry["host"] for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]}
-        new_keys = bool(options) and boolean(options.get("new_keys") or False)
-        certificates = [_host_certificates(entry, request) for entry in present]
-        with overrides.checking(overrides.OLDER_CERTIFICATES, request.older_certificates):
-            ca_checks.check_newest(ca_cert, certificates, reissued, new_keys)
+        reissued = [entry for entry in present if f"{entry['host']}.pem" in due and not entry["tls_cert"]]
+        new_keys = boolean(options.get("new_keys") or False)
+        ca_checks.check_reissued(ca_cert, [_host_certificates(entry, request) for entry in reissued], new_keys)
     return bool(due)
 
 

@@ -58,7 +58,6 @@ class Request:
     ca_common_name: str = "holdfast API CA"
     certificate_dir: str = ""  # It has HOST.pem and HOST.key, unless `pki` creates them.
     own_certificates: t.Collection[str] = ()  # the hosts that need no certificate from the controller
-    older_certificates: bool = False  # A host's certificate may be replaced with an older one.
     pki: dict[str, t.Any] | None = None  # the options that the run gives holdfast_pki
 
     # A new cluster

@@ -56,6 +56,7 @@ class Instance:
         self.systemd = uses_systemd(self.options["service_manager"])
         self.service: Service = Systemd(module, self.paths, redact=redact) if self.systemd else self.process
         self.account = Account.of(self.options).name
+        self.reported_losses: dict[str, str] = {}  # See losses.py.
 
     def installed_configuration(self) -> ConfigFile:
         """Read the configuration that is on the host now."""

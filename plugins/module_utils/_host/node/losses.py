@@ -4,8 +4,8 @@
 
 """The refusal of a change by which a server would lose something. Every caller of holdfast_node passes here first.
 
-A loss is refused unless the caller accepts it by name: a playbook whose plan judges it with the facts of all hosts, or
-a user with holdfast_override.
+A loss is refused unless the caller accepts it by name: a playbook whose plan knows more, or a user with
+holdfast_override.
 """
 
 from __future__ import annotations
@@ -69,11 +69,12 @@ def check_certificates(instance: Instance, inspection: Inspection) -> None:
     if _is_accepted(instance, overrides.OLDER_CERTIFICATES.name) or not wanted.chain:
         return
     if pem.blocks(wanted.chain) != pem.blocks(installed.chain) and 0 < wanted.start() < installed.start():
-        _refuse(
+        _report_or_refuse(
             instance,
             overrides.OLDER_CERTIFICATES,
             "has a newer certificate than this controller, whose key may have been retired after a leak. Copy the "
-            "newer certificates to this controller. To install the older one",
+            "newer certificates to this controller",
+            "To install the older one",
         )
 
 
@@ -88,14 +89,18 @@ def _check_ca(instance: Instance, installed: Certificate, installed_ca: str, wan
                 "The real run is refused if it creates a new CA. Copy the cluster's PKI directory to this controller"
             )
         return
-    is_related = wanted.valid_names(installed_ca) or installed.valid_names(wanted_ca)
-    if not is_related and last_expiry(installed_ca) > time.time():  # No client trusts a CA that has expired.
-        _refuse(
-            instance,
-            overrides.OTHER_CA,
-            "has another CA than this controller, so its clients would reject the new certificate. Replace this "
-            "controller's PKI directory with that of the cluster. To give all clients the new CA instead",
-        )
+    is_related = installed.is_from(wanted_ca) or (wanted.is_from(wanted_ca) and wanted.is_from(installed_ca))
+    if is_related or last_expiry(installed_ca) <= time.time():  # No client trusts a CA that has expired.
+        return
+    loss = (
+        "has another CA than this controller, so its clients would reject the new certificate. Replace this "
+        "controller's PKI directory with that of the cluster. To change to another CA of your own, put both CAs into "
+        "the CA file, and for intermediate CAs name the root too (docs/operate/tls-certificates.md). To give all "
+        "clients the new CA instead"
+    )
+    if _has_plan(instance):
+        raise NothingChanged(f"{instance.options['node_id']} {loss}, run build with holdfast_pki_new_ca=true")
+    _refuse(instance, overrides.OTHER_CA, loss)
 
 
 def check_address(instance: Instance, stored_addresses: t.Mapping[str, str], is_fenced: bool) -> None:
@@ -103,36 +108,55 @@ def check_address(instance: Instance, stored_addresses: t.Mapping[str, str], is_
 
     An only server works at any address, unless its port `is_fenced`: it keeps the lost members of a recovery out.
     """
-    stored = stored_addresses.get(instance.options["node_id"], "")
+    node_id = instance.options["node_id"]
+    stored = stored_addresses.get(node_id, "")
     wanted = config.Addresses.of(instance.options).cluster
-    if not stored or is_same_address(wanted, stored):
+    if not stored or is_same_address(wanted, stored) or _is_accepted(instance, overrides.CLUSTER_ADDRESS.name):
         return
     _stored_host, stored_port = endpoint(stored)
     _wanted_host, wanted_port = endpoint(wanted, stored_port)
+    remedy = f"Set holdfast_node_cluster_addr=https://{stored} for it"
+    condition = "If you are about to recover it at the new address"
     if is_fenced and wanted_port != stored_port:
-        effect = "At another port, the lost servers of its quorum recovery may take it back"
-    elif len(stored_addresses) > 1:
-        effect = f"{instance.kind.name} cannot change a member's address, so the others would no longer reach it"
-    else:
-        return
-    _refuse(
-        instance,
-        overrides.CLUSTER_ADDRESS,
-        f"has the cluster address {stored} in its data. {effect}. Set holdfast_node_cluster_addr=https://{stored} for "
-        "it. If you are about to recover it at the new address",
-    )
+        loss = (
+            f"has had the cluster port {stored_port} since a quorum recovery. At the port {wanted_port}, the lost "
+            f"servers may take it back. {remedy}"
+        )
+        if _has_plan(instance):
+            raise NothingChanged(f"{node_id} {loss}")
+        _refuse(instance, overrides.CLUSTER_ADDRESS, f"{loss}. {condition}")
+    elif len(stored_addresses) > 1 and leaves_address(instance):
+        loss = (
+            f"has the cluster address {stored} in its data. {instance.kind.name} cannot change a member's address, so "
+            f"the others would no longer reach it. {remedy}"
+        )
+        _report_or_refuse(instance, overrides.CLUSTER_ADDRESS, loss, condition)
 
 
 def leaves_address(instance: Instance) -> bool:
-    """Return whether the request changes the cluster address of an installed server of OpenBao or Vault."""
-    if instance.kind == HOLDFAST or _is_accepted(instance, overrides.CLUSTER_ADDRESS.name):
-        return False
+    """Return whether the request changes the cluster address in the server's configuration."""
     configured = instance.installed_configuration().address("cluster_addr")
     return not configured or endpoint(configured) != endpoint(config.Addresses.of(instance.options).cluster)
 
 
 def _is_accepted(instance: Instance, name: str) -> bool:
     return instance.only_inspects or name in (instance.options["_given"] or {}).get("accepts", ())
+
+
+def _has_plan(instance: Instance) -> bool:
+    """Return whether one of the collection's playbooks calls the module."""
+    return bool((instance.options["_given"] or {}).get("has_plan"))
+
+
+def _report_or_refuse(instance: Instance, check: overrides.Check, loss: str, condition: str) -> None:
+    """Refuse a loss that a plan may accept for one host. A playbook's inspection reports it to that plan instead."""
+    message = f"{instance.options['node_id']} {loss}"
+    if not _has_plan(instance):
+        _refuse(instance, check, f"{loss}. {condition}")
+    elif instance.options["state"] == "planned":
+        instance.reported_losses[check.name] = message
+    else:
+        raise NothingChanged(message)
 
 
 def _refuse(instance: Instance, check: overrides.Check, loss: str) -> None:

@@ -91,6 +91,7 @@ SPEC = {
     # - variables: for each defined lasting variable, whether it sets anything. has_own_options: no role calls it.
     # - asks_what_stays: return only what the server could keep. keeps_plugins: it gets no other plugin than it has.
     #   keeps_files: it gets only what it needs in order to serve. repairs: a failed start is rolled back too.
+    # - has_plan: one of the collection's playbooks calls the module.
     # - accepts: the losses that the caller has judged or wants; see losses.py. overrides: the overridden checks.
     "_given": {"type": "dict"},
 }

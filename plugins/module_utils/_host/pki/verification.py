@@ -13,11 +13,15 @@ import typing as t
 from ..._base.address import covers
 from ..._http.tls import load_cas, unnamed_file, verifying_context
 
+NO_CHECK_TIME = 0x200000  # OpenSSL's X509_V_FLAG_NO_CHECK_TIME
 
-def shake_hands(server: ssl.SSLContext, ca_file: str) -> dict[str, t.Any]:
+
+def shake_hands(server: ssl.SSLContext, ca_file: str, at_any_time: bool = False) -> dict[str, t.Any]:
     """Let a client that trusts `ca_file` verify the server's certificate in memory, and return its fields."""
     client = verifying_context()
     client.check_hostname = False
+    if at_any_time:
+        client.verify_flags |= NO_CHECK_TIME
     load_cas(client, ca_file)
     requests = ssl.MemoryBIO()
     responses = ssl.MemoryBIO()
@@ -50,18 +54,22 @@ class Certificate(t.NamedTuple):
         names = self._verified_fields(ca).get("subjectAltName", ())
         return [name.strip() for kind, name in names if kind in ("DNS", "IP Address")]
 
+    def is_from(self, ca: str) -> bool:
+        """Return whether its chain leads to `ca`, even if one of them has expired."""
+        return bool(self._verified_fields(ca, at_any_time=True))
+
     def start(self) -> float:
-        """Return the Unix time from which it is valid, or 0 if it is not valid now."""
-        fields = self._verified_fields("")
+        """Return the Unix time from which it is valid, or 0 if it cannot be used with its key."""
+        fields = self._verified_fields("", at_any_time=True)
         return ssl.cert_time_to_seconds(fields["notBefore"]) if fields else 0
 
-    def _verified_fields(self, ca: str) -> dict[str, t.Any]:
+    def _verified_fields(self, ca: str, at_any_time: bool = False) -> dict[str, t.Any]:
         server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         try:
             with unnamed_file(self.chain) as chain_file, unnamed_file(self.key) as key_file:
                 server.load_cert_chain(chain_file, key_file, password="")
             with unnamed_file(ca or self.chain) as ca_file:
-                return shake_hands(server, ca_file)
+                return shake_hands(server, ca_file, at_any_time)
         except ssl.SSLError:
             return {}
 

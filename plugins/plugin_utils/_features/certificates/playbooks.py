@@ -18,7 +18,8 @@ RENEW_CERTIFICATES = Playbook[RunInputs](
     "renew_certificates",
     includes=(BUILD,),
     overrides=(overrides.CONTROLLER_CLOCK,),
-    judged_losses=tuple(lasting.OF_SERVER),  # It writes no configuration.
+    # It writes no configuration.
+    judged_losses=(*lasting.OF_SERVER, overrides.CLUSTER_ADDRESS.name),
     steps={
         "read": Step(steps.hosts, Stage.READ),
         "plan": Step(steps.renew, Stage.PLAN),

@@ -10,6 +10,7 @@ import os
 import time
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import printed
 from ....module_utils._base.waiter import Waiter
@@ -64,7 +65,10 @@ def renew(inputs: RunInputs, run_module: RunModule, _plan: Plan) -> Plan:
     due = store.due(pki)
     if not all(map(_has_expired, installed)):  # Otherwise build could not help, if it needs the API.
         _check_only_renewals(inputs, due)
-    ca_checks.check_newest(certificates.ca, installed, [name for name in names if f"{name}.pem" in due], new_keys=False)
+    reissued = [entry for entry in installed if f"{entry.host}.pem" in due]
+    ca_checks.check_reissued(certificates.ca, reissued, new_keys=False)
+    left_alone = [host for host in inputs.hosts_losing(overrides.OLDER_CERTIFICATES) if host not in names]
+    inputs.accept_loss(overrides.OLDER_CERTIFICATES, left_alone)
     installing = [host for host in names if due or not inputs.registered(host).is_up_to_date]
     return {"installing": installing, **plan_installation(inputs, run_module, pki, bool(due))}
 

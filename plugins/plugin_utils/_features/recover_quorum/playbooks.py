@@ -27,7 +27,8 @@ RECOVER_QUORUM = Playbook[RunInputs](
     ),
     includes=(BUILD, SNAPSHOT),
     overrides=(overrides.FENCING,),
-    judged_losses=tuple(lasting.VARIABLES),  # No missing variable may delay a recovery.
+    # No missing variable may delay a recovery, and it writes the cluster addresses into the data.
+    judged_losses=(*lasting.VARIABLES, overrides.CLUSTER_ADDRESS.name),
     rules=(
         validation.check_in_service,
         validation.check_service_is_known,

@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 from ....module_utils._base import overrides
-from ....module_utils._host.node import losses
 from ..._plan import validation, written_paths
 from ..._plan.playbook import Playbook, Stage, Step
 from ..._plan.run_inputs import RunInputs
@@ -24,7 +23,8 @@ REKEY = Playbook[RunInputs](
         "holdfast_rotate_seal_key",
         "holdfast_snapshot_schedule",
     ),
-    overrides=(overrides.RUNNING_REKEY, *losses.CHECKS),  # The rotation of a seal key writes the servers' files.
+    # The rotation of a seal key writes the servers' files.
+    overrides=(overrides.RUNNING_REKEY, overrides.OLDER_CERTIFICATES, overrides.OLDER_VERSION),
     rules=(
         validation.check_in_service,
         rules.check_seal_key_rotation,

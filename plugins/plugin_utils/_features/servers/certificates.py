@@ -10,7 +10,8 @@ import time
 import typing as t
 
 from ....module_utils._base import overrides, pem
-from ....module_utils._host.pki import certificate, chain, rotation, store
+from ....module_utils._base.errors import RaftError
+from ....module_utils._host.pki import ca_checks, certificate, chain, rotation, store
 from ....module_utils._host.pki.chain import Period
 from ..._plan import addresses
 from ..._plan.modules import RunModule
@@ -33,6 +34,7 @@ def plan_installation(inputs: RunInputs, run_module: RunModule, pki: Options, is
     for host in inputs.wanted:
         if host in inputs.play_hosts and inputs.registered(host).inspection and host not in inputs.own_certificates:
             hosts.append(host)
+    _judge_older(inputs, issued)
     old_addresses.check(inputs, run_module, hosts, issues=is_due)
 
     periods = {**_copied_periods(inputs, hosts, issued), **_issued_periods(pki, issued)}
@@ -42,6 +44,20 @@ def plan_installation(inputs: RunInputs, run_module: RunModule, pki: Options, is
             inputs.warn(warning)
 
     return {"pki": pki, "certificates_due": is_due, "client_files": find_changed(inputs, hosts, issued)}
+
+
+def _judge_older(inputs: RunInputs, issued: t.Collection[str]) -> None:
+    """Accept a certificate that is older than its host's if the run reissues it first, or if the user wants it.
+
+    With the collection's own CA, the better remedy is to issue new keys for all hosts.
+    """
+    check = overrides.OLDER_CERTIFICATES
+    hosts = inputs.hosts_losing(check)
+    kept = [host for host in hosts if f"{host}.pem" not in issued]
+    if kept and (inputs.paths.certificates.own_ca or not inputs.use_override(check)):
+        error = ca_checks.newer_error(kept, addresses.certificate_file(inputs, kept[0]))
+        raise RaftError(error, check.symptom)
+    inputs.accept_loss(check, hosts)
 
 
 def _issued_files(inputs: RunInputs, pki: Options) -> list[str]:

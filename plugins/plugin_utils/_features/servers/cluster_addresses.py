@@ -2,13 +2,14 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The check that each member of OpenBao or Vault keeps the cluster address under which the others know it."""
+"""What a run may do for members of OpenBao or Vault whose cluster address differs from the one in their data."""
 
 from __future__ import annotations
 
 import shlex
 import typing as t
 
+from ....module_utils._base import overrides
 from ....module_utils._base.address import endpoint, is_same_address
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
@@ -23,21 +24,19 @@ MANUAL = "docs/operate/change-address.md"
 
 
 def check(inputs: RunInputs, run_module: RunModule, restarting: t.Collection[str]) -> None:
-    """Raise RaftError if a stopped server, or one in `restarting`, would start with another cluster address.
+    """Accept a new address that no server starts with. Raise RaftError, with the way out, if the run could not finish.
 
-    An only server that is stopped works at any address, so it gets a warning, like a server that keeps running. No
-    other server may join it then.
+    That is so if a moved server is in `restarting`, if a server joins, or if the host of a stopped one reports a loss.
     """
     _check_joins(inputs, run_module)
     moved = {host: _stored_address(inputs, host) for host in inputs.play_hosts if _has_moved(inputs, host)}
-    changing = {host: stored for host, stored in moved.items() if _configuration_changes(inputs, host)}
-    starting = [host for host in moved if host in restarting]
-    if len(inputs.members) > 1:
-        starting += [host for host in changing if not inputs.registered(host).inspection["running"]]
-    if any(_fails_to_return(inputs, host) for host in starting):
+    losing = [host for host in inputs.hosts_losing(overrides.CLUSTER_ADDRESS) if host in moved]
+    stopped = [host for host in losing if not inputs.registered(host).inspection["running"]]
+    if any(_fails_to_return(inputs, host) for host in moved if host in restarting or host in stopped):
         advice = _advice(inputs, run_module, list(moved))
         raise RaftError(f"{_describe(inputs, moved)}. Nothing was changed. {advice}")
-    if changing:
+    inputs.accept_loss(overrides.CLUSTER_ADDRESS, losing)
+    if changing := {host: stored for host, stored in moved.items() if _configuration_changes(inputs, host)}:
         inputs.warn(f"{_describe(inputs, changing)}. The cluster goes on using the old address. See {MANUAL}")
 
 

@@ -77,7 +77,6 @@ def request_of(inputs: RunInputs, hosts: t.Sequence[HostFacts]) -> Request:
     restores_old_units = inputs.playbook.name == "adopt" and variables.flag("holdfast_undo_adoption")
     if audit and server_versions(inputs) and not inputs.reboots and not restores_old_units:
         audit_devices = json.dumps(audit, default=str)
-    allows_older = overrides.OLDER_CERTIFICATES.name in inputs.override_names
     return Request(
         hosts=hosts,
         servers=server_versions(inputs),
@@ -87,8 +86,6 @@ def request_of(inputs: RunInputs, hosts: t.Sequence[HostFacts]) -> Request:
         new_ca=variables.flag("holdfast_pki_new_ca"),
         certificate_dir=paths.certificates.directory,
         own_certificates=inputs.own_certificates,
-        # With the collection's own CA, the better remedy is to issue new keys for all hosts.
-        older_certificates=allows_older and not paths.certificates.own_ca,
         override=inputs.override_names,
         leave_sealed=inputs.leave_sealed,
         ha_storage=inputs.in_database,

@@ -73,13 +73,7 @@ RESTART_CHECKS = (
     overrides.CONTROLLER_CLOCK,
     overrides.TAKEOVER,
 )
-# The plans compare these with the facts of all hosts and of the leader, and so can accept what one host could not.
-JUDGED_LOSSES = (
-    overrides.OTHER_CA.name,
-    overrides.OLDER_CERTIFICATES.name,
-    overrides.CLUSTER_ADDRESS.name,
-    lasting.SEAL,
-)
+JUDGED_LOSSES = (lasting.SEAL,)  # The plans compare the seal with the one that protects the data.
 ZONE_RULES = (zones.check_zones, zones.check_active_zone)
 SERVER_RULES = (
     *ZONE_RULES,

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import typing as t
 
-from ....module_utils._base.address import endpoint
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.results import Preflight
 from ....module_utils._cluster.models import Node
@@ -114,20 +113,3 @@ def _maybe_lost(inputs: RunInputs) -> list[str]:
     if not inputs.left_out(inputs.wanted):
         return []
     return [host for host in inputs.members if inputs.registered(host).inspection.get("raft_address")]
-
-
-def check_fence_is_kept(inputs: RunInputs) -> None:
-    """Raise RaftError if the inventory changes only the cluster port of a recovered server of OpenBao or Vault."""
-    for host in inputs.play_hosts:
-        inspection = inputs.registered(host).inspection
-        stored = inspection.get("raft_address")
-        if not stored or not inspection.get("lost_members") or host not in inputs.members:
-            continue
-        stored_name, stored_port = endpoint(stored)
-        name, port = endpoint(inputs.members[host].cluster_addr)
-        if name == stored_name and port != stored_port:
-            raise RaftError(
-                f"Since a quorum recovery, {host} has the cluster port {stored_port}. At the port {port}, the lost "
-                f"servers may take it back, so nothing was changed. Set holdfast_node_cluster_addr=https://{stored} "
-                "for it in the inventory"
-            )

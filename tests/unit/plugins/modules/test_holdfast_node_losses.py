@@ -6,6 +6,7 @@ from __future__ import annotations
 import datetime
 
 import pytest
+from framework.intermediates import Issued
 
 from ansible_collections.holdfast.raft.plugins.module_utils._features.recover_quorum.directory import DataDirectory
 from ansible_collections.holdfast.raft.plugins.module_utils._host.node import losses
@@ -71,6 +72,54 @@ def test_a_ca_can_be_replaced_through_a_bundle_of_both(tmp_path):
         assert host.run("configured", _given=given, **options)["changed"]
 
 
+@pytest.mark.parametrize(
+    ("on_host", "on_controller", "issuer", "is_loss"),
+    [
+        ("old", "sibling", "sibling", True),
+        ("old", "root", "sibling", False),
+        ("old", "root old", "sibling", False),
+        ("old", "foreign", "foreign", True),
+        ("root", "sibling", "sibling", False),
+        ("root", "foreign", "foreign", True),
+        ("root", "foreign", "old", True),  # Only the CA file is wrong.
+    ],
+)
+def test_an_intermediate_ca_gives_way_to_its_root(tmp_path, on_host, on_controller, issuer, is_loss):
+    root = Issued("root")
+    cas = {"root": root, "old": Issued("old", root), "sibling": Issued("sibling", root), "foreign": Issued("root")}
+
+    def files(issuer, trusted):
+        server = Issued("n1", cas[issuer], is_ca=False)
+        ca = "".join(cas[name].pem for name in trusted.split())
+        return {
+            "tls_cert_content": server.pem + cas[issuer].pem,
+            "tls_key_content": server.key_pem,
+            "tls_ca_content": ca,
+        }
+
+    host, given = with_data(tmp_path, **files("old", on_host))
+    if is_loss:
+        assert_refused(host, "name the root", ["planned"], _given=given, **files(issuer, on_controller))
+    else:
+        assert host.run("configured", _given=given, **files(issuer, on_controller))["changed"]
+
+
+def test_only_a_new_ca_lets_a_playbook_replace_it(tmp_path):
+    host, given = with_data(tmp_path, **issued(tmp_path / "first", NAME))
+    forced = {**given, "has_plan": True, "overrides": ["other_ca"]}
+    assert_refused(host, "holdfast_pki_new_ca=true", ["planned"], _given=forced, **issued(tmp_path / "second", NAME))
+
+
+@pytest.mark.parametrize("age_days", [2, 40])
+def test_a_playbook_installs_an_older_certificate_only_if_its_plan_accepts_that(tmp_path, age_days):
+    older = issued(tmp_path / "pki", NAME, age_days=age_days)
+    host, given = with_data(tmp_path, **issued(tmp_path / "pki", NAME))
+    given = {**given, "has_plan": True, "overrides": ["older_certificates"]}
+    assert list(host.run("planned", _given=given, **older)["losses"]) == ["older_certificates"]
+    assert_refused(host, "has a newer certificate", ("present", "renewed"), _given=given, **older)
+    assert host.run("configured", _given={**given, "accepts": ["older_certificates"]}, **older)["changed"]
+
+
 def test_an_expired_ca_is_no_loss(tmp_path, monkeypatch):
     host, given = with_data(tmp_path, **issued(tmp_path / "first", NAME, age_days=1))
     other = issued(tmp_path / "second", NAME)
@@ -117,7 +166,13 @@ def test_a_member_keeps_its_cluster_address(tmp_path, monkeypatch, others, lost,
     monkeypatch.setattr(holdfast_node, "read_identity", lambda _directory: Stored("", {"n1": "127.0.0.1:2", **others}))
     monkeypatch.setattr(DataDirectory, "lost_members", lambda _self: lost)
     monkeypatch.setattr(DataDirectory, "has_peers", lambda _self: has_peers)
+    planning = {"_given": {**given, "has_plan": True}, "cluster_addr": f"https://{address}"}
+    if error and lost:  # No plan may open a fence.
+        assert_refused(host, error, ["planned"], **planning)
+    else:
+        assert list(host.run("planned", **planning)["losses"]) == (["cluster_address"] if error else [])
     if error:
+        assert_refused(host, error, ["present"], **planning)
         assert_refused(host, error, _given=given, cluster_addr=f"https://{address}")
         given = {**given, "overrides": ["cluster_address"]}
     assert host.run("configured", _given=given, cluster_addr=f"https://{address}")["changed"]

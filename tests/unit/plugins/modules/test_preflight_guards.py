@@ -12,7 +12,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import RAFT
 from ansible_collections.holdfast.raft.tests.unit.plugins.guards import all_checks_except, failing
 
-OVERRIDES = {"override": list(CHECKS), "allow_ephemeral": True, "older_certificates": True}
+OVERRIDES = {"override": list(CHECKS), "allow_ephemeral": True}
 STATIC = {"static": {"disabled": False, "fingerprints": {"a": "b"}, "key_name": ""}}
 DEVICE = {"type": "file", "path": "file", "options": {"file_path": "/var/log/audit.log"}}
 

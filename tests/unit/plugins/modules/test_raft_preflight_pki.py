@@ -3,7 +3,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import datetime
 import pathlib
 import shutil
@@ -12,8 +11,7 @@ import typing as t
 import pytest
 from framework.intermediates import Issued
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import ca_checks, certificate
+from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate
 from ansible_collections.holdfast.raft.tests.unit.plugins.building import IDS, LEADER_LAST, Build
 from ansible_collections.holdfast.raft.tests.unit.plugins.fake_cluster import FakeCluster, Lab
 
@@ -60,47 +58,13 @@ def test_a_ca_renewed_with_the_same_key_is_accepted(pki: Build) -> None:
     assert pki.run()["initialized"]
 
 
-def test_a_bundle_with_the_old_ca_is_accepted(pki: Build, tmp_path: pathlib.Path) -> None:
-    """With externally managed certificates, a CA rotation uses a bundle of both CAs."""
-    other = make_ca(tmp_path / "other").read_text()
-    pki.options["ca_key"] = ""
-    pathlib.Path(pki.options["ca_cert"]).write_text(other + (pki.lab.tls / "ca.pem").read_text())
+def test_the_run_signs_with_no_ca_that_a_host_lacks(pki: Build, tmp_path: pathlib.Path) -> None:
+    """The host's own comparison accepts a bundle that has its CA."""
+    other = make_ca(tmp_path / "other", "test CA")
+    pathlib.Path(pki.options["ca_cert"]).write_text(other.read_text() + (pki.lab.tls / "ca.pem").read_text())
     assert pki.run()["initialized"]
-    pathlib.Path(pki.options["ca_cert"]).write_text(other)
+    pathlib.Path(pki.options["ca_key"]).write_bytes(other.with_name("ca.key").read_bytes())
     assert "n1 has the CA" in pki.refused()
-
-
-@pytest.mark.parametrize(
-    ("on_host", "sends_intermediate", "on_controller", "advice"),
-    [
-        ("old", True, "sibling", "name the root"),
-        ("old", True, "root", ""),
-        ("old", False, "root", "name the root"),  # The root alone cannot verify the running servers.
-        ("old", False, "root old", ""),
-        ("old", True, "foreign", "different roots"),
-        ("root", True, "sibling", "name the root"),
-        ("root", True, "foreign", "Only if the CA is lost"),
-    ],
-)
-def test_an_intermediate_ca_gives_way_to_its_root(
-    tmp_path: pathlib.Path, on_host: str, sends_intermediate: bool, on_controller: str, advice: str
-) -> None:
-    root = Issued("root")
-    cas = {"root": root, "old": Issued("old", root), "sibling": Issued("sibling", root), "foreign": Issued("root")}
-    chain = Issued("n1", cas["old"], is_ca=False).pem + (cas["old"].pem if sends_intermediate else "")
-    (tmp_path / "ca.pem").write_text("".join(cas[name].pem for name in on_controller.split()))
-    host = ca_checks.HostCertificates("n1", "", cas[on_host].pem, chain)
-    with pytest.raises(Refused, match=advice) if advice else contextlib.nullcontext():
-        ca_checks.check(ca_checks.ControllerCa(str(tmp_path / "ca.pem")), [host])
-
-
-@pytest.mark.parametrize(("age_days", "advice"), [(89, "put both CAs into the file"), (91, "")])
-def test_a_users_expired_ca_gives_way_to_another(tmp_path: pathlib.Path, age_days: int, advice: str) -> None:
-    old_root = Issued("root", age_days=age_days)
-    (tmp_path / "ca.pem").write_text(Issued("root").pem)
-    host = ca_checks.HostCertificates("n1", "", old_root.pem, Issued("n1", old_root, is_ca=False).pem)
-    with pytest.raises(Refused, match=advice) if advice else contextlib.nullcontext():
-        ca_checks.check(ca_checks.ControllerCa(str(tmp_path / "ca.pem")), [host])
 
 
 def test_a_certificate_from_a_sibling_of_the_ca_asks_for_the_root() -> None:
@@ -217,7 +181,6 @@ def test_replaced_keys_are_not_reinstalled(two_controllers: tuple[Build, pathlib
     build, first = two_controllers
     assert build.run()["certificates_due"] is False
     made(build, first, "2026-01-03")
-    assert "n1, n2, n3: the host's certificate is newer than" in build.refused()
     for node_id in build.hosts:
         (pathlib.Path(build.options["certificate_dir"]) / f"{node_id}.pem").unlink()
     assert "n1, n2, n3: " in build.refused(), "the leaked key would get a new certificate"
@@ -234,7 +197,6 @@ def test_a_renewal_on_another_controller_does_not_block_one_here(two_controllers
     """Renewal keeps the keys, so either controller may renew certificates that expire soon or need other names."""
     build, first = two_controllers
     made(build, first, "2026-01-03", new_key=False)
-    assert "newer" in build.refused()
     for server in build.options["pki"]["servers"]:
         server["names"].append("DNS:another")
     assert build.run()["certificates_due"] is True
@@ -266,10 +228,6 @@ def test_externally_managed_certificates_are_validated(
     shutil.copytree(first, company)
     for node_id, entry in build.hosts.items():
         entry.update(tls_cert=str(company / f"{node_id}.pem"), tls_key=str(company / f"{node_id}.key"))
-    assert build.run()["certificates_due"] is False
-    made(build, first, "2026-01-03")
-    assert f"newer than {company}/n1.pem" in build.refused()
-    build.options["older_certificates"] = True
     assert build.run()["certificates_due"] is False
     (company / "n2.key").unlink()
     assert f"{company}/n2.key: not on this controller" in build.refused()

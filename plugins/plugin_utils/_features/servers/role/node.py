@@ -244,6 +244,7 @@ class NodeTask:
         controller_inputs["keeps_files"] = self._keeps_files
         controller_inputs["repairs"] = bool(self._plan.get("is_repair"))
         controller_inputs["accepts"] = self._accepted_losses(options)
+        controller_inputs["has_plan"] = bool(self._plan)
         controller_inputs["variables"] = self._lasting_variables
         controller_inputs["has_own_options"] = ROLE_TASK not in self.task_vars
         controller_inputs["overrides"] = overridden_checks(self._run_variables())
@@ -296,6 +297,8 @@ class NodeTask:
         if result.get("lacks_rclone") and plan.get("schedule") == "present" and plan["builds"]:
             self.host.check_offered("rclone")
         self._announce(options, result)
+        if result.get("losses"):
+            result["plan_made_at"] = plan["made_at"]
         return {**result, "digest": digest}
 
     def _accepted_losses(self, options: Values) -> list[str]:
@@ -304,6 +307,7 @@ class NodeTask:
         A playbook's inspection only reports an older version. Unless the plan accepts it, the change is refused.
         """
         names = [*self._plan.get("judged_losses", ()), *self._plan.get("accepted_losses", ())]
+        names += self._plan.get("accepted_by_host", {}).get(self.task_vars["inventory_hostname"], ())
         if self._plan and options["state"] == "planned":
             names.append(overrides.OLDER_VERSION.name)
         return names

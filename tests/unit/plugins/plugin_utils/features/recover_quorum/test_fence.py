@@ -111,13 +111,6 @@ def test_a_later_run_keeps_the_new_port(stage, address, error):
         fence.hosts_to_fence(run_inputs("recover_quorum"), [survivor], decision, {"n2": address}, [])
 
 
-@pytest.mark.parametrize(("stored", "error"), [("n2:8201", ""), ("old:8201", ""), ("n2:8202", "may take it back")])
-def test_build_keeps_the_new_port(stored, error):
-    hosts = {"n2": {"_holdfast_node_seen": {"has_data": True, "lost_members": ["n1"], "raft_address": stored}}}
-    with expecting(error):
-        leaders.check_fence_is_kept(run_inputs(hosts=hosts))
-
-
 @pytest.fixture
 def home(tmp_path):
     """Provide the variables of a controller whose recovery has left out n2 and n3."""

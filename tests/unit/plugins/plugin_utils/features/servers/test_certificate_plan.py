@@ -17,6 +17,7 @@ from ansible_collections.holdfast.raft.plugins.module_utils._base.text import ut
 from ansible_collections.holdfast.raft.plugins.module_utils._host.pki import certificate, chain, store
 from ansible_collections.holdfast.raft.plugins.modules import holdfast_pki
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers import clocks
+from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.certificates import plan_installation
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import pki_options
 from ansible_collections.holdfast.raft.plugins.plugin_utils._playbooks.declarations import find_step
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
@@ -235,3 +236,28 @@ def test_a_renewal_accepts_other_changes_only_after_the_expiry(cluster):
         cluster.plan("renew_certificates", holdfast_pki_client_names=["new"])
     cluster.age("ca", -2)
     assert "every client now" in cluster.plan("renew_certificates", holdfast_pki_client_names=["new"])
+
+
+@pytest.mark.parametrize(
+    ("variables", "is_accepted"),
+    [
+        ({}, False),
+        ({"holdfast_override": "older_certificates"}, False),
+        ({"holdfast_pki_subject_alt_names": ["DNS:new"]}, True),
+        ({"holdfast_pki": False}, False),
+        ({"holdfast_pki": False, "holdfast_override": "young_certificates"}, False),
+        ({"holdfast_pki": False, "holdfast_override": "older_certificates"}, True),
+        ({"holdfast_pki": False, "holdfast_force": True}, True),
+    ],
+)
+def test_an_older_certificate_needs_a_reissue_or_a_ca_of_your_own(cluster, variables, is_accepted):
+    seen = {**cluster.installed["n1"], "losses": {"older_certificates": "older"}}
+    inputs = run_inputs(hosts={"n1": {"_holdfast_node_seen": seen, **variables}}, **cluster.variables, **variables)
+    pki = pki_options(inputs)
+    is_due = bool(store.due(pki))
+    if is_accepted:
+        plan_installation(inputs, Servers(), pki, is_due)
+        assert inputs.accepted_by_host == {"n1": ["older_certificates"]}
+    else:
+        with pytest.raises(RaftError, match="n1: the host's certificate is newer"):
+            plan_installation(inputs, Servers(), pki, is_due)

@@ -10,7 +10,13 @@ import pytest
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
 from ansible_collections.holdfast.raft.tests.unit.plugins.certificates import issued
-from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import JUDGED, Servers, run_inputs, step
+from ansible_collections.holdfast.raft.tests.unit.plugins.plugin_utils.plans import (
+    JUDGED,
+    Servers,
+    run_inputs,
+    run_step,
+    step,
+)
 
 RECOVERY = ["recover_quorum -e holdfast_confirm=holdfast -e holdfast_recover_despite_quorum=true"]
 STOPPED = {"running": False, "restart": False}
@@ -80,10 +86,30 @@ def test_what_can_succeed_is_not_refused(host, variables, warns):
     assert any("goes on using the old address" in warning for warning in warnings) == warns
 
 
-def test_a_stopped_server_is_refused_unless_it_is_the_only_one():
-    stopped = member("old:8201", **STOPPED)
-    assert plan([stopped, None, None])[0] == ["shrink -e holdfast_remove=n1", "build"]
-    assert plan([stopped])[0] is None
+LOSS = {"losses": {"cluster_address": "n1 would move. Nothing was changed"}, "plan_made_at": 1.0}
+
+
+def test_a_stopped_server_is_refused_if_its_host_reports_a_loss():
+    assert plan([member("old:8201", **STOPPED, **LOSS), None, None])[0] == ["shrink -e holdfast_remove=n1", "build"]
+    assert plan([member("old:8201", **STOPPED)])[0] is None
+
+
+def planned_step(playbook, n1, made_at=1.0, **variables):
+    hosts = {"n1": n1, "n2": member("n2:8201"), "n3": member("n3:8201")}
+    inputs = run_inputs(playbook, hosts=hosts, check_mode=True, **variables)
+    servers = Servers(preflight=JUDGED, statuses={"nodes": ()}, raft_info={})
+    return run_step(inputs, "plan", {"playbook": playbook, "made_at": made_at}, servers)
+
+
+def test_the_loss_is_accepted_only_for_a_server_that_keeps_running():
+    result = planned_step("grow", member("old:8201", **LOSS), holdfast_restart=False)
+    assert result["accepted_by_host"] == {"n1": ["cluster_address"]}
+
+
+def test_a_loss_that_no_step_has_judged_is_refused_unless_an_earlier_playbook_has_left_it():
+    with pytest.raises(RaftError, match="n1 would move"):
+        planned_step("grow", member("n1:8201", **LOSS))
+    assert "accepted_by_host" not in planned_step("grow", member("n1:8201", **LOSS), made_at=2.0)
 
 
 def test_another_port_is_refused_with_key_holders_too():

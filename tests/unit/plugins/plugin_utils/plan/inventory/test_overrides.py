@@ -11,7 +11,7 @@ from framework import ROOT
 
 from ansible_collections.holdfast.raft.plugins.module_utils._base import overrides
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
-from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.options import request_of
+from ansible_collections.holdfast.raft.plugins.module_utils._host.node import losses
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.inventory.overrides import FORCE_WARNING
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.playbook import Stage, Step
 from ansible_collections.holdfast.raft.plugins.plugin_utils._plan.validation import first_error
@@ -89,22 +89,9 @@ def test_a_module_reports_only_a_check_that_would_have_failed(override_notices, 
     assert override_notices == ([overrides.FENCING.notice] if fails and is_overridden else [])
 
 
-@pytest.mark.parametrize(
-    ("variables", "allowed"),
-    [
-        ({"holdfast_pki": False, "holdfast_override": "older_certificates"}, True),
-        ({"holdfast_pki": False, "holdfast_force": True}, True),
-        ({"holdfast_pki": False, "holdfast_override": "young_certificates"}, False),
-        ({"holdfast_override": "older_certificates"}, False),
-    ],
-)
-def test_older_certificates_are_allowed_only_for_a_ca_of_your_own(variables, allowed):
-    assert request_of(run_inputs("build", **variables), []).older_certificates is allowed
-
-
-def test_each_check_has_a_playbook():
+def test_each_check_has_a_playbook_or_the_role():
     declared = {check for playbook in all_playbooks().values() for check in playbook.overrides}
-    assert declared == set(overrides.CHECKS.values())
+    assert declared | set(losses.CHECKS) == set(overrides.CHECKS.values())
 
 
 def test_errors_and_pages_advise_only_single_checks_that_exist():
