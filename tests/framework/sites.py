@@ -29,6 +29,14 @@ def use_zones(cluster: LocalCluster, active: str, moved: bool = False) -> None:
     cluster.inventory.write_text(json.dumps(inventory))
 
 
+def use_one_site(cluster: LocalCluster, *hosts: str) -> None:
+    """Write the inventory of a controller that knows only these hosts, and no zones."""
+    cluster.use_hosts(*hosts)
+    inventory = json.loads(cluster.inventory.read_text())
+    inventory["all"]["vars"].update(holdfast_zone="", holdfast_active_zone="")
+    cluster.inventory.write_text(json.dumps(inventory))
+
+
 def switch_over(cluster: LocalCluster) -> None:
     """Build the cluster in the west, save a snapshot, and move the votes to the east."""
     use_zones(cluster, "west")
@@ -59,7 +67,7 @@ def fail_over_and_return(cluster: LocalCluster) -> None:
 
     use_zones(cluster, "west", moved=True)
     assert "n1: no longer in the cluster" in play(cluster, "build", fails=True)
-    cluster.use_hosts("n1")  # A controller in the east knows nothing of the failover.
+    use_one_site(cluster, "n1")  # A controller in the east knows nothing of the failover.
     cluster.play("build")
     use_zones(cluster, "west", moved=True)
     assert "leads the recovered side, and n1 leads the old one" in play(cluster, "status", fails=True)

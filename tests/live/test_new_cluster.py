@@ -83,7 +83,7 @@ def test_the_way_out_of_a_wrong_cluster_address_works(cluster: LocalCluster, sea
         assert re.search(r"shrink\S* -e holdfast_remove=n4.* && .*grow", error), error
         assert "rekey" not in error
 
-    cluster.variables = right
+    cluster.variables = {**right, "holdfast_node_cluster_listen_address": ""}
     operator = Operator(lambda: cluster.command("status"), cluster.environment, ROOT)
     report = operator.finds(cause)
     assert "holdfast_remove=n4" in report.commands[0]

@@ -83,7 +83,7 @@ def test_a_minority_of_the_voters_takes_over(cluster):
     cluster.variables["holdfast_node_cluster_addr"] = f"{{{{ '' if node_number else '{address}' }}}}"
     assert "n2, n3: no longer in the cluster" in sites.play(cluster, "build", "--limit", "n2,n3", fails=True)
 
-    cluster.use_hosts("n2", "n3")  # The old site starts again, and knows nothing of the recovery.
+    sites.use_one_site(cluster, "n2", "n3")  # The old site starts again, and knows nothing of the recovery.
     cluster.play("build")
     sites.use_zones(cluster, "")
     assert "n1 leads the recovered side" in sites.play(cluster, "status", "-e", "holdfast_remove=n2,n3", fails=True)

@@ -58,7 +58,6 @@ def test_a_namespace_with_its_own_seal_holds_back_the_default_for_standby_reads(
     if not response.json()["data"].get("key_shares"):
         pytest.skip("this version has no seals for namespaces")
     process = local.pid("n1")
-    local.variables["holdfast_node_settings"] = {}
     assert "Set disable_standby_reads" in " ".join(local.play("build", fails=True).output.split())
     assert local.pid("n1") == process
 

@@ -61,11 +61,11 @@ def test_the_last_leader_fails_and_stays_down_until_it_is_corrected(tmp_path: pa
             for name in ("n2", "n3")
         ]
         assert versions == [VERSION, VERSION]
-        cluster.variables = {"holdfast_release": before, "holdfast_node_settings": {}}
+        cluster.variables = {"holdfast_release": before}
         assert f"is Vault {OLDER}, but the leader runs {VERSION}" in " ".join(
             cluster.play("build", fails=True).output.split()
         )
-        cluster.variables["holdfast_release"] = after
+        cluster.variables = {"holdfast_release": after}
         cluster.play("build")
         # n1 does not learn the leader immediately.
         assert cluster.members("n2") == {"n1": True, "n2": True, "n3": True}

@@ -62,7 +62,7 @@ def test_a_setting_that_the_new_version_rejects_stops_the_run_before_any_restart
         output = " ".join(built_cluster.play(*upgrade, settings, *flags, fails=True).output.split())
         assert re.search(r"n3.*the new version rejects .*lockout_duration", output), output
         assert "Restart the node" not in output
-    built_cluster.play(*upgrade, "-e", json.dumps({"holdfast_node_settings": {}}), "--check")
+    built_cluster.play(*upgrade, "--check")
 
 
 def test_a_stopped_cluster_keeps_its_version_until_it_can_be_saved(built_cluster, new_version):

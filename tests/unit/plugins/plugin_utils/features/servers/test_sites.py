@@ -211,7 +211,10 @@ def survivors(**facts):
     ("hosts", "edit"),
     [
         (sites("east"), "set holdfast_active_zone to west"),
-        ({host: {"holdfast_node_non_voter": host != "n1"} for host in ZONES}, "holdfast_node_non_voter to false for n2, n3"),
+        (
+            {host: {"holdfast_node_non_voter": host != "n1"} for host in ZONES},
+            "holdfast_node_non_voter to false for n2, n3",
+        ),
     ],
 )
 def test_a_recovery_from_non_voters_says_how_to_promote_them(hosts, edit):
