@@ -101,7 +101,9 @@ class LeaderGuard:
         for _round in Waiter(min(self._timeout, ELECTION_TIMEOUT_S)).rounds():
             self._observe()
             candidates = self._obstacles() if self._opened_before_leader else self._doubted & self._opened
-            if not candidates:
+            # Servers that earlier runs have unsealed may still be in their own election.
+            may_elect = self._opened_before_leader and len(self._doubted) > 1
+            if not candidates and not may_elect:
                 return
         if len(candidates) > 1 and candidates & self._opened:
             raise RaftError(self._refusal(candidates))

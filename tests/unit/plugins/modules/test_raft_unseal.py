@@ -521,3 +521,42 @@ def test_after_an_election_only_several_lagging_servers_fail_the_task(
     with pytest.raises(ModuleFailed, match="does not follow") if len(lagging) > 1 else contextlib.nullcontext():
         run(params(lab, shares=cluster.shares, wait_timeout=1))
     assert sealed_servers(lab) == []
+
+
+def test_a_task_for_one_server_watches_the_election_while_another_is_sealed(lab: Lab) -> None:
+    """Earlier tasks have unsealed the old members n2 and n3. Both sides need some time for their election."""
+    cluster = lab.cluster("n1", "n2", "n3", "n4")
+    for name in ("n1", "n4"):
+        lab.nodes[name].sealed = True
+    keep_old_data(lab, "n3", cluster.index - 1, leader="n2")
+    for name in ("n1", "n2"):
+        lead_slowly(lab, name, readings=5)
+    options = params(lab, shares=cluster.shares, wait_timeout=20)
+    with pytest.raises(ModuleFailed, match="two leaders"):
+        run({**options, "url": [lab.nodes["n1"].url], "watched": options["url"]})
+
+
+def test_left_out_servers_that_do_not_follow_are_watched(lab: Lab) -> None:
+    """The recovered n1 and n4 agree before the old members n2 and n3 have elected their own leader."""
+    cluster = lab.cluster("n1", "n2", "n3", "n4")
+    lab.nodes["n1"].sealed = True
+    keep_old_data(lab, "n3", cluster.index - 1, leader="n2")
+    lead_slowly(lab, "n2", readings=5)
+    lab.nodes["n2"].stuck_at = cluster.index - 1
+    first, *others = params(lab)["url"]
+    options = lab.params(url=[first], watched=[first, *others], left_out=others, wait_timeout=20)
+    with pytest.raises(ModuleFailed, match="two leaders"):
+        run({**options, "shares": cluster.shares})
+
+
+def lead_slowly(lab: Lab, name: str, readings: int) -> None:
+    """Let a server lead once its status has been read several times since n1 was unsealed."""
+    node = lab.nodes[name]
+    status = node.leader
+    count = itertools.count()
+
+    def leader() -> dict[str, t.Any]:
+        leads = not lab.nodes["n1"].sealed and next(count) >= readings
+        return {**status(), "is_self": leads, "leader_address": node.url if leads else ""}
+
+    node.leader = leader
