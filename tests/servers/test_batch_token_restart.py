@@ -10,7 +10,8 @@ from framework import ROOT
 from framework.products import PRODUCTS
 from framework.single_server import SingleServer
 
-from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication
+from ansible_collections.holdfast.raft.plugins.module_utils._base.waiter import Waiter
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.raft import replication, standbys
 from ansible_collections.holdfast.raft.plugins.module_utils._cluster.session import Cluster
 from ansible_collections.holdfast.raft.plugins.module_utils._http.client import Settings
 
@@ -28,5 +29,8 @@ def test_a_batch_token_writes_a_log_entry(
         view = cluster.view()
         index = server.request("GET", "sys/leader").json()["raft_applied_index"]
         assert replication.proven(cluster, view) == view
-        assert server.request("GET", "sys/leader").json()["raft_applied_index"] > index
+        later_index = server.request("GET", "sys/leader").json()["raft_applied_index"]
+        assert later_index > index
+        standbys.wait_until_serving(cluster, server.url, Waiter(5))
+        assert server.request("GET", "sys/leader").json()["raft_applied_index"] > later_index
     assert warnings == []

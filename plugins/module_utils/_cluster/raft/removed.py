@@ -21,7 +21,7 @@ from ..._http.client import Client, Settings
 from ..models import Node
 from ..session import Cluster, try_node
 from ..workers import for_each
-from .replication import ENTRY, REPLICATION_TIMEOUT_S
+from .replication import REPLICATION_TIMEOUT_S, write_entry
 
 STOPPED = "stopped"  # Nothing listens at the address, or a server without this cluster's data.
 UNKNOWN = "unknown"  # The address does not respond, or leads to the remaining members.
@@ -110,7 +110,7 @@ def _ask(client: Client) -> _Answer:
 def _advance_log(cluster: Cluster) -> tuple[_Answer, set[int]]:
     """Write a log entry that changes nothing. Return the leader's answer, and the indexes that the members reach."""
     client = cluster.leader()
-    client.delete(ENTRY)
+    write_entry(client)
     leader = _ask(client)
 
     def read_indexes() -> set[int]:

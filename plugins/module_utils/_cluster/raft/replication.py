@@ -43,7 +43,7 @@ def proven(
     """
     leader = cluster.leader(confirm=False)
     if write:
-        _write(leader)
+        _try_to_write(leader)
     urls = urls or {}
     pending = {}  # the followers that have yet to apply the entry
     for server in view.voters:
@@ -75,7 +75,7 @@ def proven(
     return dataclasses.replace(view, servers=tuple(servers))
 
 
-def _write(leader: Client) -> None:
+def write_entry(leader: Client) -> None:
     """Write a log entry that changes nothing, by deleting a key that does not exist.
 
     This works even if the storage is full. A batch token has no cubbyhole, so it has a response wrapped instead. The
@@ -83,15 +83,20 @@ def _write(leader: Client) -> None:
     """
     try:
         leader.delete(ENTRY)
+    except ApiError as exc:
+        if exc.status != http.HTTPStatus.BAD_REQUEST:
+            raise
+        leader.wrap(f"{RAFT}/configuration", WRAPPING_TTL)
+
+
+def _try_to_write(leader: Client) -> None:
+    try:
+        write_entry(leader)
     except Forbidden:
         warn(
             f"the token may not write to {ENTRY}, so the check that every server receives the log uses the last "
             "existing entry. Run the playbook policies to update holdfast-members, or give the token the policy default"
         )
-    except ApiError as exc:
-        if exc.status != http.HTTPStatus.BAD_REQUEST:
-            raise
-        leader.wrap(f"{RAFT}/configuration", WRAPPING_TTL)
 
 
 def _applied(client: Client) -> int | None:
