@@ -47,7 +47,7 @@ def test_the_documented_commands_bring_back_the_data_and_the_keys(
         set_variables(cluster, "holdfast_config: [{path: sys/mounts/later, data: {type: kv}}]")
         # Even a key file from the command line must not be overwritten.
         arguments = (*CONFIRMED, "-e", f"holdfast_shares_file={home}/secrets/init.json")
-        for task in ("Let every server join", "Read the outcome"):
+        for task in ("Let every server join", "Check that the cluster is the empty one", "Read the outcome"):
             assert killed_at(cluster, task, "rebuild", *arguments)
         client.request("POST", "kv/b", {"v": "written after the restore"}).raise_for_status()
         assert "keys: proven" in run_commands(cluster, f"{command.strip()} -e holdfast_take_over=true")
