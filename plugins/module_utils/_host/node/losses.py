@@ -23,7 +23,13 @@ from ..configuration import config, lasting
 from ..pki.verification import Certificate, last_expiry
 from .instance import Instance
 
-CHECKS = (overrides.OTHER_CA, overrides.OLDER_CERTIFICATES, overrides.OLDER_VERSION, overrides.CLUSTER_ADDRESS)
+CHECKS = (
+    overrides.OTHER_CA,
+    overrides.OLDER_CERTIFICATES,
+    overrides.OLDER_VERSION,
+    overrides.MOUNT_TYPES,
+    overrides.CLUSTER_ADDRESS,
+)
 
 
 def check_variables(instance: Instance, were_set: t.Collection[str]) -> None:
@@ -55,6 +61,23 @@ def check_version(instance: Instance, inspection: Inspection) -> None:
         )
         inspection["version_loss"] = _describe(instance, overrides.OLDER_VERSION, loss)
         _refuse(instance, overrides.OLDER_VERSION, loss)
+
+
+def check_plugins(instance: Instance) -> None:
+    """Raise NothingChanged if another version would replace a plugin. Only the playbooks move its mounts."""
+    if _has_plan(instance) or not instance.has_served:
+        return
+    wanted = instance.plugins.declarations
+    for plugin in instance.plugins.installed.managed:
+        versions = [other.version for other in wanted if (other.kind, other.name) == (plugin.kind, plugin.name)]
+        if plugin.kind != "kms" and versions and plugin.version not in versions:
+            _refuse(
+                instance,
+                overrides.MOUNT_TYPES,
+                f"has the {plugin.kind} plugin {plugin.name} {plugin.version}, and a mount that asks for this version "
+                f"would serve nothing with {versions[0]}. Run the playbook holdfast.raft.upgrade, which moves the "
+                "mounts. If none asks for it",
+            )
 
 
 def check_certificates(instance: Instance, inspection: Inspection) -> None:

@@ -20,6 +20,7 @@ from ansible_collections.holdfast.raft.plugins.plugin_utils._actions.release.pac
 from ansible_collections.holdfast.raft.plugins.plugin_utils._features.servers.role import node, node_options
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node import Host
+from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node_data_move import OWN, store_data
 from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_node_release import release
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
@@ -121,6 +122,18 @@ def test_another_version_waits_for_its_restart_and_can_be_rolled_back(server: Se
     first_round = {"variables": {"_hf_keeps_versions": True}, "seen": {"previous_version": "openbao-2.7.4"}}
     server.task(NEWER_LDAP, settings=settings, state="restarted", **first_round)
     assert server.declared() == [own, ("auth", "ldap", "v0.1.0"), ("auth", "ldap", "v0.2.0")]
+
+
+def test_a_play_that_cannot_move_the_mounts_replaces_no_version(server: Server) -> None:
+    server.task(LDAP, AWS)
+    store_data(server.root / "data", OWN)
+    for state in ("present", "restarted"):
+        with pytest.raises(ModuleFailed, match=r"holdfast\.raft\.upgrade"):
+            server.task(NEWER_LDAP, AWS, state=state)
+    assert ("auth", "ldap", "v0.1.0") in server.declared()
+    server.task(LDAP, "kms-aws 0.2.0", state="restarted")
+    server.task(NEWER_LDAP, state="restarted", variables={"holdfast_override": "mount_types"})
+    assert server.declared() == [("auth", "ldap", "v0.2.0")]
 
 
 @pytest.mark.parametrize(("kept", "user"), [(AWS, "auth/staff/"), ("kms-transit 1.0.0", "auth/staff/"), (LDAP, "seal")])

@@ -1,0 +1,5 @@
+---
+breaking_changes:
+  - >-
+    holdfast_node - the role and the module refuse to replace a plugin with another version, which left its mounts and
+    logins dead. Use the playbook ``upgrade``, or set ``holdfast_override=mount_types``.
