@@ -25,7 +25,7 @@
     - holdfast_plan.seal_key_due
     - not (ansible_check_mode and _hf_created is changed)
 
-- name: Install, configure and start the node
+- name: Install, configure and start the node  # noqa: ignore-errors
   ansible.builtin.import_role:
     name: holdfast.raft.holdfast_node
     tasks_from: server
