@@ -76,7 +76,7 @@ def with_record(configuration: str, names: t.Iterable[str]) -> str:
 def recorded(installed: ConfigFile) -> set[str] | None:
     """Return the variables that were set when this configuration was written, or None if it does not say."""
     for line in installed.text.splitlines():
-        if line.startswith(RECORD):
+        if line.lstrip().startswith(RECORD):
             return set(line.split()) & set(VARIABLES)
     return None
 

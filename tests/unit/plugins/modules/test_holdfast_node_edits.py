@@ -34,7 +34,7 @@ def as_json(text):
 SPELLINGS = {
     "no spaces": lambda text: text.replace(" = ", "=").replace(" {", "{"),
     "indented": lambda text: text.replace("\n", "\n\t"),
-    "one line": lambda text: text.partition("\n")[2].replace("\n", " "),
+    "one line": lambda text: re.sub(r"(?m)^#.*\n", "", text).replace("\n", " "),
     "comments": lambda text: '/*\nstorage "planted" {\n}\n*/' + text.replace("{\n", '{ # token = "planted" }\n'),
     "quoted keys": lambda text: re.sub(r"(?m)^( *)(\w+)", r'\1"\2"', text),
     "upper case": lambda text: re.sub(r"(?m)^ {0,2}\w+", lambda match: match[0].upper(), text),
