@@ -71,11 +71,18 @@ class Plugin(t.NamedTuple):
 
     @property
     def file(self) -> str:
-        """Return the name of the executable on a host. Other content gets another name, so a rollback finds its own."""
-        name = f"{FILE_PREFIX}{self.name}-{self.version}"
-        if self.checksum:
-            name += f"-{hashlib.sha256(self.checksum.encode()).hexdigest()[:8]}"
-        return name
+        """Return the name of the executable on a host. A catalog stores it, so it depends on nothing else."""
+        return f"{FILE_PREFIX}{self.name}-{self.version}"
+
+    @property
+    def files(self) -> list[str]:
+        """Return `file`, and the name of a copy that shows that the executable has matched the entry's checksum.
+
+        The catalogs and snapshots of 0.11.0 name that copy, and no server can lead with them without it.
+        """
+        if not self.checksum:
+            return [self.file]
+        return [self.file, f"{self.file}-{hashlib.sha256(self.checksum.encode()).hexdigest()[:8]}"]
 
 
 def parse(entries: t.Any) -> list[Plugin]:

@@ -54,7 +54,8 @@ def plan_change(
     is_complete = set(inputs.wanted) <= set(inputs.play_hosts) and not preflight["postponed_restarts"]
     plan: BuildPlan = {"moves_mounts": is_complete and bool(preflight["token"])}
     new_version = version_change.detect(inputs, [*starting, *restarting])
-    is_changed = new_version.hosts or version_change.with_other_plugins(inputs, [*starting, *restarting])
+    with_other_plugins = version_change.with_other_plugins(inputs, [*starting, *restarting])
+    is_changed = new_version.hosts or any(_gets_other_versions(inputs, host, versions) for host in with_other_plugins)
     uses_latest = plugin_mounts.has_latest(preflight["versions"])
     replaces_types = any(managed_plugins.replacement(kind, name) for kind, name in versions)
     loses_types = replaces_types and not uses_latest and plugin_mounts.has_latest(new_version.new_builds)
@@ -95,6 +96,13 @@ def _declared(inputs: RunInputs) -> list[list[str]]:
     for host in inputs.wanted:
         declared += inputs.registered(host).inspection.get("registered_plugins", ())
     return declared
+
+
+def _gets_other_versions(inputs: RunInputs, host: str, versions: Versions) -> bool:
+    """Return whether a host's change concerns the mounts. Another file or a seal's plugin does not."""
+    declared = inputs.registered(host).inspection.get("registered_plugins", ())
+    installed = {((kind, name), version) for kind, name, version in declared if (kind, name) in versions}
+    return installed != set(versions.items())
 
 
 def _drops_a_version(inputs: RunInputs, versions: Versions) -> bool:

@@ -179,6 +179,12 @@ def test_a_mount_that_a_sealed_namespace_has_kept_from_moving_fails_the_run(
     assert cluster.mount["running_plugin_version"] == NEW
 
 
+def test_another_file_for_the_same_version_needs_no_permission(monkeypatch):
+    cluster = Cluster(monkeypatch, "2.7.4", NEW)
+    cluster.registered, cluster.denied = [NEW], "team/sys/auth"
+    assert not plugin_change.move_mounts(cluster.inputs, _call, cluster.plan())["error"]
+
+
 @pytest.mark.parametrize("denied", ["team/sys/auth", "team/sys/mounts/auth/staff/tune"])
 def test_a_denied_move_is_left_to_the_end_of_the_run(monkeypatch, denied):
     cluster = Cluster(monkeypatch, "2.7.4", OLD)

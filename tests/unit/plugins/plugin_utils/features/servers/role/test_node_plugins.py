@@ -25,6 +25,7 @@ from ansible_collections.holdfast.raft.tests.unit.plugins.modules.test_holdfast_
 
 DEFAULTS = {name: option.get("default") for name, option in SPEC.items()}
 LDAP, NEWER_LDAP, AWS = "auth-ldap 0.1.0", "auth-ldap 0.2.0", "kms-aws 0.1.1"
+FILE = "holdfast-plugin-auth-ldap-v0.1.0"
 OWN_BLOCK = {"plugin": {"auth": {"own": {"command": "own", "version": "v1.0.0"}}}}
 
 
@@ -61,7 +62,7 @@ class Server(Host):
     def _fetch(self, plugin: t.Any, *_arguments: object) -> str:
         self.fetched.append(plugin.name)
         path = self.root / plugin.file
-        path.write_text(plugin.file)
+        path.write_text(plugin.file + plugin.src)
         return str(path)
 
     def _upload(self, path: str) -> str:
@@ -134,6 +135,54 @@ def test_a_play_that_cannot_move_the_mounts_replaces_no_version(server: Server) 
     server.task(LDAP, "kms-aws 0.2.0", state="restarted")
     server.task(NEWER_LDAP, state="restarted", variables={"holdfast_override": "mount_types"})
     assert server.declared() == [("auth", "ldap", "v0.2.0")]
+
+
+def pinned(checksum: str, src: str = "") -> t.Any:
+    return {"name": "auth-ldap", "version": "0.1.0", "checksum": f"sha256:{checksum * 64}", "src": src}
+
+
+def test_a_checksum_is_verified_once_and_changes_no_declaration(server: Server) -> None:
+    server.task(LDAP)
+    for entry in (pinned("a"), pinned("b")):
+        result = server.task(entry)
+        assert (server.fetched, server.uploaded) == (["auth-ldap"], [])
+        assert (result["restart"], result["changes_plugins"]) == (False, False)
+        assert (server.task(entry)["changed"], server.fetched) == (False, [])
+    assert not server.task(LDAP)["changed"]
+
+
+def test_another_build_of_an_installed_version_is_refused(server: Server) -> None:
+    server.task(LDAP)
+    with pytest.raises(ModuleFailed, match=r"auth-ldap v0\.1\.0 is another build"):
+        server.task(pinned("a", src="other"), state="restarted")
+    assert server.declared() == [("auth", "ldap", "v0.1.0")]
+    assert [path.read_text() for path in server.directory.iterdir()] == [FILE]
+
+
+def test_the_name_of_0_11_0_for_a_pinned_plugin_stays_on_old_and_new_hosts(server: Server) -> None:
+    server.task(pinned("a"))
+    old_name = f"{FILE}-{hashlib.sha256(pinned('a')['checksum'].encode()).hexdigest()[:8]}"
+    assert sorted(path.name for path in server.directory.iterdir()) == [FILE, old_name]
+    configuration = server.root / "config" / "a" / "openbao.hcl"
+    new_text = configuration.read_text()
+    configuration.write_text(new_text.replace(FILE, old_name))
+    (server.directory / FILE).unlink()
+    server.task(pinned("a"), state="restarted")
+    assert (server.fetched, configuration.read_text()) == ([], new_text)
+    assert sorted(path.name for path in server.directory.iterdir()) == [FILE, old_name]
+
+
+def test_a_block_becomes_an_entry_only_beside_its_registered_file(server: Server) -> None:
+    directory = server.root / "own"
+    block = {"auth": {"ldap": {"command": "by-hand", "version": "v0.1.0"}}}
+    server.task(settings={"plugin_directory": str(directory), "plugin": block})
+    (directory / "by-hand").write_text("plugin")
+    with pytest.raises(ModuleFailed, match=f"set plugin_directory to {directory} "):
+        server.task(LDAP, state="restarted")
+    assert not server.directory.exists()
+    assert server.task(NEWER_LDAP, check=True)["changes_plugins"]
+    server.task(LDAP, settings={"plugin_directory": str(directory)}, state="restarted")
+    assert sorted(path.name for path in directory.iterdir()) == ["by-hand", FILE]
 
 
 @pytest.mark.parametrize(("kept", "user"), [(AWS, "auth/staff/"), ("kms-transit 1.0.0", "auth/staff/"), (LDAP, "seal")])
