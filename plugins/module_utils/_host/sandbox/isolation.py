@@ -19,6 +19,7 @@ import sys
 import typing as t
 
 from ..._base.errors import RaftError, Refused
+from ..._base.managed_plugins import FILE_PREFIX
 from ..._base.products import HOLDFAST
 from ..._base.waiter import Waiter
 from ..configuration.plugins import PluginSetup
@@ -95,6 +96,8 @@ def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]
         return dataclasses.replace(order, new_plugins={}), [], {}
     current = PluginSetup.of(Settings.of_files(order.program, order.files, {}).items)
     new = PluginSetup.load(order.new_plugins) if order.new_plugins else current
+    if new.directory == os.devnull and current.managed:  # An upgrade keeps the files that the catalog names.
+        new = dataclasses.replace(new, directory=current.directory)
     options = []
     copies: dict[str, t.BinaryIO] = {}
     directories = {"": ""}
@@ -109,6 +112,8 @@ def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]
             source = os.path.realpath(path)
             if setup.directory == new.directory and os.path.basename(path) in order.sent_plugins:
                 continue
+            if _is_left_over(order, current, os.path.basename(path)):
+                continue
             if can_execute(source):
                 options += ["--ro-bind", source, f"{HOME}/{name}"]
             elif os.access(source, os.R_OK):  # Otherwise the drill names the mounts that need it.
@@ -116,6 +121,16 @@ def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]
     plugins = {**vars(current), "directory": directories[current.directory]}
     new_plugins = {**vars(new), "directory": directories[new.directory]}
     return dataclasses.replace(order, plugins=plugins, new_plugins=new_plugins), options, copies
+
+
+def _is_left_over(order: Order, current: PluginSetup, name: str) -> bool:
+    """Return whether a file of holdfast_plugins must not help a drill, because a rebuild would have to do without it.
+
+    A rebuild takes such a file's entry out of the snapshot's catalog, unless only a key service can decrypt that.
+    """
+    if order.empty_host_plugins is None or not order.relay or not name.startswith(FILE_PREFIX):
+        return False
+    return name not in order.empty_host_plugins and name not in [plugin.file for plugin in current.managed]
 
 
 def run(order: Order, files: t.Mapping[str, t.BinaryIO]) -> dict[str, t.Any]:

@@ -40,6 +40,7 @@ class Order:
     - `unit`, `files`: the server's systemd unit, if it has one, and its configuration files. Their seal counts before
       that in `seal`.
     - `plugins`, `new_plugins`: the fields of the `PluginSetup` of the host's server, and of the one for `package`.
+    - `empty_host_plugins`: for a drill, the names of the files that holdfast_plugins gives an empty host.
     - `progress_name`: the abstract Unix socket on which the controller asks for the progress. In the sandbox,
       `progress` is its descriptor.
     - `key_error`: the reason why the controller could not read the keys, if it could not.
@@ -71,6 +72,7 @@ class Order:
     task: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
     plugins: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
     new_plugins: t.Mapping[str, t.Any] = dataclasses.field(default_factory=dict, repr=False)
+    empty_host_plugins: t.Sequence[str] | None = None
     schedule: t.Mapping[str, t.Any] | None = dataclasses.field(default=None, repr=False)
     shares: t.Sequence[str] = dataclasses.field(default=(), repr=False)
     seal_keys: t.Mapping[str, str] = dataclasses.field(default_factory=dict, repr=False)

@@ -88,6 +88,7 @@ def _drill(options: Values, host: SandboxHost, report: Report, variables: RunVar
             accepts_possible=bool(package) and overrides.POSSIBLE_DIFFERENCES.name in overridden_checks(variables),
             accepts_differences=bool(package) and overrides.DIFFERENCES.name in overridden_checks(variables),
             new_plugins=new_plugins,
+            empty_host_plugins=inputs.plugin_file_names(variables),
             schedule=dataclasses.asdict(schedule) if schedule else None,
             seal={kind: block for kind, block in options["seal"].items() if kind != "static"},
             **inputs.keys(loader, options),

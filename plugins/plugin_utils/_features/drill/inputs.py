@@ -134,6 +134,12 @@ def new_version(options: Values, server: Values, variables: RunVariables) -> tup
         return "", [f"no upgrade was rehearsed, because {exc}"]
 
 
+def plugin_file_names(variables: RunVariables) -> list[str]:
+    """Return the names of the files that holdfast_plugins gives an empty host."""
+    plugins = managed_plugins.parse(variables.value(managed_plugins.VARIABLE))
+    return [name for plugin in plugins for name in plugin.files]
+
+
 def new_plugins(variables: RunVariables, processor: str, archive_cache: str) -> tuple[Values, list[str]]:
     """Return the fields of the inventory's PluginSetup, and the verified executables of holdfast_plugins.
 

@@ -182,6 +182,20 @@ def test_the_sandbox_gets_only_the_executables_and_both_declarations(tmp_path, d
     assert not order.plugins["declarations"]
 
 
+@pytest.mark.parametrize(
+    ("relay", "is_drill", "names"), [(3, True, ["a", "b"]), (0, True, ["a", "b", "c"]), (3, False, ["a", "b", "c"])]
+)
+def test_a_drill_lacks_the_plugin_files_without_which_a_rebuild_would_fail(tmp_path, relay, is_drill, names):
+    for name in "abc":
+        (tmp_path / f"holdfast-plugin-{name}").touch(0o755)
+    block = 'plugin "auth" "ldap" { command = "holdfast-plugin-a" }'
+    (tmp_path / "server.hcl").write_text(f'plugin_directory = "{tmp_path}"\n{block}\n')
+    fields = {"relay": relay, "empty_host_plugins": ["holdfast-plugin-b"] if is_drill else None}
+    order = Order("prod", "OpenBao", "bao", [], "", 1, files=[str(tmp_path / "server.hcl")], **fields)
+    options = sandbox.with_plugins(order)[1]
+    assert sorted(option[-1] for option in options if option.startswith(str(tmp_path))) == names
+
+
 def test_a_replaced_program_is_noticed(tmp_path):
     program = str(tmp_path / "bao")
     shutil.copy("/bin/sh", program)
