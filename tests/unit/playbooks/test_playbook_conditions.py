@@ -93,6 +93,8 @@ LEAVING = {**planned(service="", removed=["n1"]), "_hf_reached": {}}
         ),
         ("seal", "fail", {"_hf_report": {"fault": ""}}, {"_hf_report": {"fault": "n3 serves"}}),
         ("shrink", "fail", planned(removal_error=""), planned(removal_error="n3 runs")),
+        ("steps/check_result", "fail", {"_hf_moved": {"error": ""}}, {"_hf_moved": {"error": "own/ is sealed"}}),
+        ("steps/check_result", "fail", {}, {"_hf_mounts": {"error": "own/ is sealed"}, "_hf_moved": {"error": ""}}),
         ("steps/check_standbys", "fail", planned(standby_error=""), planned(standby_error="n3 is stale")),
         ("tasks/contended_lock", "assert", {"_hf_restart_lock": {"rc": 1}}, {"_hf_restart_lock": {"rc": 75}}),
         ("status", "assert", {"_hf_summary": {"fault": ""}}, {"_hf_summary": {"fault": "n3 is sealed"}}),

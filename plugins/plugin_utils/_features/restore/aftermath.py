@@ -62,6 +62,8 @@ def login_error(inputs: RunInputs, plan: RestorePlan) -> RaftError:
         state += ". Its standbys still have the old data, so keep clients away from them"
     if unconfirmed.cause:
         state += f". {unconfirmed.cause}. A login through such a plugin fails for now, whatever its password"
+    if unconfirmed.cause and rebuild:
+        state += ". If you have no other login, empty the hosts, and rebuild with the snapshot's own versions"
     return RaftError(logins.error(inputs, state, command, plan["login_error"]), symptoms.EXPLAINED)
 
 
