@@ -106,6 +106,7 @@
             force: "{{ holdfast_plan.allows_other_keys }}"
             allow_newer_token: "{{ holdfast_plan.allows_newer_token }}"
             allow_missing_plugins: "{{ 'missing_plugins' in holdfast_plan.overrides }}"
+            allow_older_version: "{{ 'older_version' in holdfast_plan.overrides }}"
             confirms_mounts_later: true  # A mount that lacks its plugin fails the run at its end.
             new_login: "{{ holdfast_plan.new_login | default('nobody') }}"
             leave_sealed: "{{ holdfast_leave_sealed | default('') | holdfast.raft.flag(false) }}"

@@ -223,7 +223,8 @@ class Migration:
             state="restored",
             force=True,
             take_over=True,
-            allow_missing_plugins=True,  # The examination has judged the mounts.
+            allow_missing_plugins=True,  # The examination has judged the mounts and the versions.
+            allow_older_version=True,
             backup=False,
             shares_file=clusters.keys,
             seal_key_file=new.seal_key or None,

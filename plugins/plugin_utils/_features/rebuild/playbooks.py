@@ -20,7 +20,7 @@ REBUILD = Playbook[RunInputs](
     "rebuild",
     variables=("holdfast_snapshot_file", "holdfast_restore_from", "holdfast_take_over", "holdfast_confirm"),
     includes=(BUILD, RESTORE, STATUS),
-    overrides=(overrides.SNAPSHOT_SEAL, overrides.MISSING_PLUGINS),
+    overrides=(overrides.SNAPSHOT_SEAL, overrides.MISSING_PLUGINS, overrides.OLDER_VERSION),
     rules=(steps.check_rebuild, steps.check_source, *BUILD_RULES, validation.check_token_password),
     has_limit_rule=True,
     policies=("members", "status"),

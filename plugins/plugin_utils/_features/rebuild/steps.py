@@ -139,6 +139,7 @@ def plan_phases(inputs: RunInputs, run_module: RunModule, plan: RebuildPlan) -> 
         seal_key_file=inputs.seal_key or None,
         planned_servers=planned_servers.describe(inputs),
         allow_missing_plugins=overrides.MISSING_PLUGINS.name in inputs.override_names,
+        allow_older_version=overrides.OLDER_VERSION.name in inputs.override_names,
     )
     _check_seal(inputs, snapshot)
     if error := _mismatch(inputs, snapshot):

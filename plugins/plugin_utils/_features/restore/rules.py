@@ -15,6 +15,7 @@ from ..._plan import jobs
 from ..._plan.inventory.values import absolute
 from ..._plan.run_inputs import RunInputs
 from ..._plan.validation import snapshot_given, time_error
+from ..servers import version_change
 
 
 def check_snapshot_file(inputs: RunInputs) -> str:
@@ -70,6 +71,16 @@ def check_stored_snapshot(inputs: RunInputs) -> str:
     if keys and not os.path.exists(keys):
         return f"There is no file {keys} on this controller; nothing was restored"
     return time_error(inputs, "holdfast_restore_from")
+
+
+def check_backup_lasts(inputs: RunInputs) -> str:
+    """Refuse a restore in a CI job that would lose the only copy of the replaced data."""
+    if inputs.variables.flag("holdfast_backup", True) and (obstacle := version_change.ci_obstacle(inputs)):
+        return (
+            f"Nothing was restored, because the present data is saved first: {obstacle}. To do without it, set "
+            "holdfast_backup=false, or holdfast_allow_ephemeral for a throw-away cluster"
+        )
+    return ""
 
 
 def check_restore_confirmation(inputs: RunInputs) -> str:

@@ -111,8 +111,9 @@ SETTINGS = {
     ),
     "holdfast_persistent_paths": Setting(
         "list",
-        "Directories that outlast a job. [In CI](start/ci.md#what-a-job-does-not-do), new keys and the rollback "
-        "snapshot go only there. An [AWX job](reference/checks.md) needs it for those that are not detected as mounts.",
+        "Directories that outlast a job. [In CI](start/ci.md#what-a-job-does-not-do), new keys and the snapshots "
+        "before an upgrade or a restore go only there. An [AWX job](reference/checks.md) needs it for those that are "
+        "not detected as mounts.",
     ),
     "holdfast_adopt_home": Setting(
         "bool",
