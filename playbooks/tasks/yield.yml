@@ -10,7 +10,7 @@
     wait_timeout: "{{ _hf_wait_timeout }}"
   register: _hf_stepped
   when:
-    - holdfast_plan.voters != [inventory_hostname]
+    - holdfast_plan.voting_hosts != [inventory_hostname]
     # The restart check has just named the leader, unless it had to wait for the lock.
     - _hf_gate.leader | default('') in ['', _hf_member.node_id]
       or 'waited' in _hf_restart_lock.stdout | default('waited')

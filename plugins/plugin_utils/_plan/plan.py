@@ -73,7 +73,7 @@ class Plan(t.TypedDict, total=False):
     unmanaged_hosts: list[str]  # the wanted hosts, if their servers are unmanaged
     play_urls: list[str]  # the API addresses of the hosts in the play
     members: dict[str, MemberEntry]  # the server of each wanted host
-    voters: list[str]  # the wanted hosts that the inventory gives a vote
+    voting_hosts: list[str]  # the wanted hosts that the inventory gives a vote
     url_of: dict[str, str]  # the API address of each node ID
     host_of: dict[str, str]  # the host of each node ID
     api: Options  # the value of holdfast_api: the addresses, the CA, and the sources of the keys and the token

@@ -418,8 +418,8 @@ class RunInputs:
 
         `node_ids` maps a host to its actual node ID in the cluster, if that differs from the inventory.
         """
-        voters = [host for host, member in self.members.items() if not member.non_voter]
-        entries: Plan = {"members": {}, "voters": voters, "url_of": {}, "host_of": {}}
+        voting = [host for host, member in self.members.items() if not member.non_voter]
+        entries: Plan = {"members": {}, "voting_hosts": voting, "url_of": {}, "host_of": {}}
         for host, member in self.members.items():
             node_id = node_ids.get(host, member.node_id)
             entries["members"][host] = self.entry(member, node_id)
