@@ -128,7 +128,8 @@
         - name: Return to the plan of the rebuild
           ansible.builtin.set_fact:
             # The first build may have renewed the CA, and only the second one prints a report.
-            _hf_first_client_files: "{{ hostvars[_hf_rebuild_plan.wanted[0]].holdfast_plan.client_files | default({}) }}"
+            _hf_first_client_files: >-
+              {{ hostvars[_hf_rebuild_plan.wanted[0]].holdfast_plan.client_files | default({}) }}
             holdfast_plan: "{{ _hf_rebuild_plan }}"
 
         - name: Check that the cluster is the empty one
