@@ -16,6 +16,7 @@ RESTORE = Playbook[RunInputs](
     "restore",
     variables=(
         "holdfast_allow_ephemeral",
+        "holdfast_plugins",
         "holdfast_seal",
         "holdfast_audit",
         "holdfast_postgresql_controller_url",
