@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import contextlib
 
-from ..._base import overrides
 from ..._base.errors import ApiError, Refused, Unreachable
 from ..._base.products import HOLDFAST, OPENBAO, VAULT, Product, version_numbers
 from ..._http.client import Client
@@ -94,17 +93,14 @@ def check_place(contents: SnapshotContents, url: str, same_cluster: bool) -> Non
         )
 
 
-def check_openbao_version(contents: SnapshotContents, version: str, is_overridden: bool) -> None:
+def check_openbao_version(contents: SnapshotContents, version: str, override: str) -> None:
     """Refuse a snapshot of a later release series than `version`, with whose data no server might be able to lead."""
     newest = max(contents.versions, key=version_numbers, default="")
-    if contents.product != OPENBAO or not version or version_numbers(newest)[:2] <= version_numbers(version)[:2]:
-        return
-    with overrides.checking(overrides.OLDER_VERSION, is_overridden):
+    if contents.product == OPENBAO and version and version_numbers(newest)[:2] > version_numbers(version)[:2]:
         raise Refused(
             f"{contents.path} has data that OpenBao {newest} has written, with which {version} may be unable to lead. "
             f"Nothing was changed. Set holdfast_release to {newest} or later, and upgrade a running cluster first. If "
-            f"{version} has already served this data, set allow_older_version (in the playbooks: "
-            f"{overrides.OLDER_VERSION.setting})"
+            f"{version} has already served this data, set allow_older_version (in the playbooks: {override})"
         )
 
 
