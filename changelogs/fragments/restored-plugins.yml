@@ -4,7 +4,6 @@ bugfixes:
     restore, rebuild, raft_snapshot - the mounts of a snapshot from before OpenBao 2.7, or from before a change of a
     plugin, work afterwards. That holds with the policy holdfast-restore, and if LDAP is the only login.
 breaking_changes:
-  - restore - it ignores ``holdfast_plugins``, and uses the servers' plugins. Run ``upgrade`` to change them.
   - >-
     restore, rebuild, raft_snapshot - a snapshot with a mount for which OpenBao has no plugin is refused. Add the
     printed entry to holdfast_plugins, or set holdfast_override=missing_plugins (module: allow_missing_plugins).
