@@ -134,14 +134,17 @@ class Oracle:
         self.unseal_namespaces(leader)
         until(lambda: leader.request("POST", f"{path}sys/mounts/{KV}", {"type": "kv"}).ok)
 
-    def unseal_namespaces(self, server: Api) -> None:
-        """Act as the key holders of the namespaces, which a restart or a new leader seals."""
+    def unseal_namespaces(self, server: Api) -> bool:
+        """Act as the key holders of the namespaces, which a restart or a new leader seals. Return whether any was."""
+        was_sealed = False
         for path, key in self._namespaces.items():
             if not key:
                 continue
             status = server.request("GET", f"{_namespace_endpoint(path)}/seal-status")
             if status.ok and status.json()["data"]["sealed"]:
                 server.request("PUT", f"{_namespace_endpoint(path)}/unseal", {"key": key})
+                was_sealed = True
+        return was_sealed
 
     def watch(self, *paths: str) -> None:
         """Require from now on that these paths exist exactly if the model has them."""
@@ -221,7 +224,7 @@ class Oracle:
         secrets = {secret: number, LATEST: number}
         for namespace, unseal_key in self._namespaces.items():
             secrets[namespace + LATEST] = number
-            if unseal_key:
+            if unseal_key and len(self._history) % 2:  # Not always, because it also stores the keys in memory again.
                 leader.call(f"{namespace}sys/rotate")
         for path, value in secrets.items():
             leader.call(path, value=value)

@@ -80,6 +80,7 @@ class Access:
             rules = {path: {"capabilities": ["read", "create", "update"]} for path in paths}
             leader.call(f"sys/policies/acl/own-{playbook}", policy=json.dumps({"path": rules}))
             add(playbook, f"own-{playbook}")
+        add("rebuild", "holdfast-rekey")
         if self.team.standby_reads != "default":
             add("restore", "holdfast-seal")
         if "non_voter" in self.team.features:
@@ -106,7 +107,7 @@ class Access:
 
     def _token_for(self, task: Task) -> str:
         name = task.playbook
-        if task.variables.get("holdfast_rotate_seal_key"):
+        if task.changes_seal or task.variables.get("holdfast_rotate_seal_key"):
             name = "holdfast_rotate_seal_key"
         elif name == "unseal" and self.controller.entry_point(task) != name:  # That play joins too.
             name = "build"

@@ -119,7 +119,10 @@ class Backups:
             key_id = hashlib.sha256(seal_key.encode()).hexdigest()[:8]
             seal = {"static": {"current_key": seal_key, "current_key_id": key_id}}
         home = self.controller.state / f"opened-{next(self._numbers)}"
-        with SingleServer(self.product.program, home, seal, self._plugin_settings()) as server:
+        # OpenBao and Vault keep their own numbers of keys until they restart.
+        status = self.servers.leader().call("sys/seal-status", "GET")
+        numbers = (status["n"], status["t"])
+        with SingleServer(self.product.program, home, seal, self._plugin_settings(), numbers) as server:
             server.request("POST", "sys/storage/raft/snapshot-force", path.read_bytes()).raise_for_status()
             server.token = self.servers.token
             until(

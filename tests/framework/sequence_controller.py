@@ -42,6 +42,7 @@ class Task:
     own_play: str = ""
     is_done: t.Callable[[Result], bool] | None = None
     has_writers: bool = False  # Clients write while it runs.
+    changes_seal: bool = False  # The manual has another token for that.
 
 
 class Result(t.NamedTuple):

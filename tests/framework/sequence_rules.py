@@ -98,14 +98,17 @@ class Judge:
 
         result = self.attempt(task, kill_after)
         is_refusal = not result.succeeded and not self._changes_since(before, had_leader)
-        if prediction and (result.succeeded or is_refusal or not mishap.is_active):
+        # By the manual, a run fails at its end if it cannot move the mounts of a sealed namespace.
+        needed_key_holders = not (result.succeeded or is_refusal) and self._unseal_namespaces()
+        has_reason = mishap.is_active or needed_key_holders
+        if prediction and (result.succeeded or is_refusal or not has_reason):
             self._check_prediction(prediction, result)
         if result.succeeded:
             if task.playbook in ONLY_READING and task.is_done and not task.is_done(result):  # No client would notice.
                 self.record("success", "purpose", f"{task.playbook} has succeeded without doing its work")
             return result
 
-        if not mishap.is_active:
+        if not has_reason:
             self.record("needless", "refused" if is_refusal else "failed", result.error)
             if is_refusal:
                 self._finish_with_spare_token(task)
@@ -197,6 +200,12 @@ class Judge:
             yield
         finally:
             self.access.uses_spare_token = False
+
+    def _unseal_namespaces(self) -> bool:
+        """Let the key holders unseal their namespaces, and return whether one with a plugin's mount was sealed."""
+        if "plugin" not in self.controller.team.features or not self.servers.active_hosts():
+            return False
+        return self.servers.oracle.unseal_namespaces(self.servers.leader())
 
     def _check_prediction(self, prediction: Result, result: Result) -> None:
         if prediction.succeeded and not result.succeeded:

@@ -16,7 +16,7 @@ import time
 import typing as t
 
 from framework import sequence_checks, sequence_features, sequence_settings
-from framework.oracle import KV, LATEST, Oracle
+from framework.oracle import KV, LAG, LATEST, Oracle
 from framework.processes import FAST
 from framework.sequence_access import DECLARED_POLICIES, RECOVERED_SECRETS, Access
 from framework.sequence_backups import Backups, State
@@ -36,6 +36,7 @@ TRAILING_LOGS = 50  # The entries that OpenBao and Vault keep after a compaction
 KEY_OFFER_SECONDS = 125  # OpenBao and Vault offer standbys a new data key for two minutes. No setting shortens it.
 HOLDFAST_LOG_BYTES = 64 * 1024 * 1024  # More than holdfast's log holds. No setting shortens it.
 WAIT_SECONDS = 40  # For holdfast_wait_timeout. A run that meets a fault may use all of it.
+RESTORE_SECONDS = 120  # For holdfast_restore_timeout, likewise.
 KEEPING_KEYS = ("status", "drill", "configure", "recover_secrets", "reboot")  # No snapshot is opened after these.
 BUILD = Task("build", own_play="cluster.yml")
 
@@ -67,7 +68,7 @@ class Sequence:
         self._stack = contextlib.ExitStack()
         self.variables.update(sequence_features.first_variables(product, self.team, home))
         if goes_on:
-            self.variables["holdfast_wait_timeout"] = WAIT_SECONDS
+            self.variables.update(holdfast_wait_timeout=WAIT_SECONDS, holdfast_restore_timeout=RESTORE_SECONDS)
 
     def __enter__(self) -> Sequence:
         return self
@@ -205,7 +206,7 @@ class Sequence:
         self._set_seal(new)
         if old != "shamir":
             self.variables["holdfast_seal"][old] = {**self.seals[old], "disabled": True}
-        if result := self.perform(Task("build", has_writers=True)):
+        if result := self.perform(Task("build", has_writers=True, changes_seal=True)):
             assert (f"has left the seal {old}" in result.text) == (old != "shamir")
         self._set_seal(new)
 
@@ -406,7 +407,7 @@ class Sequence:
         result = self.judge.perform(task, self.mishap, kill_after, has_dry_run)
         if self.mishap.is_active:
             self.mistaken_inventories.append(self.cluster.distort(self.variables))
-            if self.mishap.edits and not self._follows_inventory():  # The run has applied the edit, so it stays.
+            if self.mishap.edits and self._has_applied(self.mishap.edits):  # The edit then stays.
                 self.variables.update(self.mishap.edits)
             if task.playbook == "rebuild" and self.mishap.name == "other_ca":  # The manual lets it bring a new CA.
                 self.mishap.keep_ca()
@@ -427,14 +428,19 @@ class Sequence:
         is_well = self.judge.check_clients([self.variables, *self.mistaken_inventories])
         lacks_hosts = bool(self.servers.absent_hosts)
         self.servers.absent_hosts = []
-        if is_well and self.mistaken_inventories and (lacks_hosts or not self._follows_inventory()):
+        if is_well and self.mistaken_inventories and (lacks_hosts or not self._follows([self.variables])):
             self.perform(Task("upgrade" if self.mishap.edits else "build"), has_dry_run=False)
             is_well = self.judge.check_clients([self.variables])
         if is_well:
             return
         self.judge.repair()
-        try:
+        with contextlib.suppress(*BROKEN):
             self.oracle.compare(self.servers.apis())
+            return
+        self.cluster.stop_all()
+        self.judge.repair()
+        try:
+            self.oracle.advance(self.servers.apis())  # This overwrites some of what may be damaged.
         except BROKEN as error:
             raise Stuck(str(error)) from error
 
@@ -474,9 +480,15 @@ class Sequence:
         configurations = self.home.glob("cluster/etc/*/*.hcl")
         return self.seal != "shamir" and any("disabled = true" in path.read_text() for path in configurations)
 
-    def _follows_inventory(self) -> bool:
+    def _has_applied(self, edits: Variables) -> bool:
+        """Return whether the servers have left the values from before these edits. Let them come into service first."""
+        earlier = {name: self.variables.get(name) for name in edits}
+        self._follows([earlier, edits], lag=LAG)
+        return not self._follows([earlier])
+
+    def _follows(self, inventories: list[Variables], lag: float = 0) -> bool:
         try:
-            sequence_settings.compare(self.servers, [self.variables], lag=0)
+            sequence_settings.compare(self.servers, inventories, lag)
         except BROKEN:
             return False
         return True

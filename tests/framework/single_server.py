@@ -123,7 +123,7 @@ def kms_seal(address: str = "127.0.0.1") -> t.Iterator[dict[str, str]]:
 
 
 class SingleServer(ServerProcess, Api):
-    """A context manager for a server that is initialised with three keys and a threshold of two.
+    """A context manager for a server that is initialised with `numbers`: those of the keys and of their threshold.
 
     `keys` is its key file.
     """
@@ -134,10 +134,12 @@ class SingleServer(ServerProcess, Api):
         home: pathlib.Path,
         seal: dict[str, t.Any] | None = None,
         settings: dict[str, t.Any] | None = None,
+        numbers: tuple[int, int] = (3, 2),
     ) -> None:
         ServerProcess.__init__(self, program, home)
         Api.__init__(self, self.url)
         self.seal = seal
+        self.numbers = numbers
         self.keys = home / "secrets" / "init.json"
         self.seal_key = home / "secrets" / "seal.key"
         self.configuration.update(settings or {})
@@ -152,7 +154,8 @@ class SingleServer(ServerProcess, Api):
         self.start()
         try:
             kind = "recovery" if self.seal else "secret"
-            self.keys.write_text(self.request("PUT", "sys/init", {f"{kind}_shares": 3, f"{kind}_threshold": 2}).text)
+            body = dict(zip([f"{kind}_shares", f"{kind}_threshold"], self.numbers, strict=True))
+            self.keys.write_text(self.request("PUT", "sys/init", body).text)
             self.token = json.loads(self.keys.read_text())["root_token"]
             self.unseal([] if self.seal else self.shares())
         except BaseException:
