@@ -224,15 +224,21 @@ class Actions:
     def ldap(self, path: str) -> None:
         """Mount an auth method for slapd at this path, and keep logging in at every such mount.
 
-        The policy `plugins` then allows what the manual names for the move of this mount.
+        The policy `plugins` then allows what the manual names for the move of these mounts. At auth/people, the
+        administrator of `use_login` can log in.
         """
+        host = self._lab.members[0]
         self._ldap_settings = self._ldap_settings or plugins.start_directory(self._lab.place / "ldap", f"{NETWORK}1")
-        self._write(self._lab.members[0], f"sys/{path}", type="ldap")
-        self._write(self._lab.members[0], f"{path}/config", **self._ldap_settings)
-        paths = (f"sys/mounts/{path}/tune", "sys/plugins/reload/backend")
-        policy = "".join(f'path "{rule}" {{ capabilities = ["update"] }}\n' for rule in paths)
-        self._write(self._lab.members[0], "sys/policies/acl/plugins", policy=policy)
+        self._write(host, f"sys/{path}", type="ldap")
+        self._write(host, f"{path}/config", **self._ldap_settings)
+        if path == "auth/people":
+            self._write(host, "sys/policies/acl/admin", policy=login.ADMINISTRATOR)
+            self._write(host, f"{path}/config", token_type="service")
+            self._write(host, f"{path}/users/ann", policies=["admin"])
         self._ldap_paths.append(path)
+        paths = [*(f"sys/mounts/{mount}/tune" for mount in self._ldap_paths), "sys/plugins/reload/backend"]
+        policy = "".join(f'path "{rule}" {{ capabilities = ["update"] }}\n' for rule in paths)
+        self._write(host, "sys/policies/acl/plugins", policy=policy)
         self._restart_logins()
 
     def logins(self, version: str, uninterrupted: bool = True) -> None:

@@ -19,6 +19,7 @@ import time
 import typing as t
 
 import requests
+from framework import login
 from framework.release_mirror import Signer
 from framework.waiting import until
 
@@ -34,6 +35,11 @@ dn: cn={USER},{SUFFIX}
 objectClass: person
 sn: {USER}
 userPassword: {PASSWORD}
+
+dn: cn=ann,{SUFFIX}
+objectClass: person
+sn: ann
+userPassword: {login.PASSWORD}
 """
 
 
@@ -66,7 +72,7 @@ def publish(executables: t.Mapping[str, pathlib.Path], place: pathlib.Path) -> d
 
 
 def start_directory(place: pathlib.Path, address: str) -> dict[str, str]:
-    """Start slapd with one user, and return the settings of an auth method. It ends with the scenario's namespaces."""
+    """Start slapd with two users, and return the settings of an auth method. It ends with the scenario's namespaces."""
     (place / "data").mkdir(parents=True)
     configuration = place / "slapd.conf"
     configuration.write_text(
