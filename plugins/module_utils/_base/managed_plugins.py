@@ -11,6 +11,7 @@ import re
 import typing as t
 
 from .errors import NothingChanged
+from .lists import without_brackets
 
 VARIABLE = "holdfast_plugins"
 OLDEST_SERVER = (2, 6)  # the first OpenBao with plugins for seals
@@ -88,7 +89,7 @@ class Plugin(t.NamedTuple):
 def parse(entries: t.Any) -> list[Plugin]:
     """Return the plugins in a value of holdfast_plugins. Raise Refused if it is invalid."""
     if isinstance(entries, str):
-        entries = [entry for entry in entries.split(",") if entry.strip()]
+        entries = [entry for entry in without_brackets(entries).split(",") if entry.strip()]
     if not isinstance(entries or [], (list, tuple)):
         raise NothingChanged(f"{VARIABLE} must be a list, such as [kms-aws 0.1.1, auth-ldap 0.2.0]")
     plugins = [_entry(entry, number) for number, entry in enumerate(entries or (), 1)]

@@ -18,6 +18,7 @@ from ....module_utils._base.errors import RaftError
 from ....module_utils._base.products import HOLDFAST
 from ....module_utils._base.secret_files import same_content
 from ....module_utils._cluster.backup import choice, history
+from ....module_utils._features.status.startup import PLAIN_SEAL_TYPES
 from ..._plan import jobs, logins, validation
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import ModuleResult, Options, Plan, kept
@@ -204,9 +205,12 @@ def _confirmations(inputs: RunInputs) -> dict[str, str]:
 
 
 def _check_seal(inputs: RunInputs, snapshot: ModuleResult) -> None:
-    """Raise RaftError if the inventory lacks the snapshot's seal."""
+    """Raise RaftError if the inventory lacks the snapshot's seal. A plugin may store another name than its block's."""
     seals = [name for name in inputs.variables.value("holdfast_seal") or () if name not in inputs.disabled_seals]
-    if snapshot["seal_type"] not in (seals or ["shamir"]) and not inputs.use_override(overrides.SNAPSHOT_SEAL):
+    seals = seals or ["shamir"]
+    plain_types = {"shamir", *PLAIN_SEAL_TYPES}
+    is_comparable = snapshot["seal_type"] in plain_types or plain_types.issuperset(seals)
+    if is_comparable and snapshot["seal_type"] not in seals and not inputs.use_override(overrides.SNAPSHOT_SEAL):
         raise RaftError(
             f"The snapshot has the seal {snapshot['seal_type']}. Set holdfast_seal as it was then, or set "
             f"{overrides.SNAPSHOT_SEAL.setting} if the servers get that seal in another way. Nothing was changed",

@@ -366,6 +366,15 @@ def test_the_snapshot_must_fit_the_inventory(rebuild, variables, snapshot, error
 
 
 @pytest.mark.parametrize(
+    ("seal", "stored", "fits"),
+    [("ovhcloud", "ovhcloudkms", True), ("ovhcloud", "awskms", False), ("awskms", "ovhcloudkms", False)],
+)
+def test_the_seal_of_a_plugin_may_be_stored_under_another_name(rebuild, seal, stored, fits):
+    with expecting("" if fits else f"has the seal {stored}"):
+        phases(rebuild(holdfast_seal={seal: {}}, holdfast_take_over=True), {"seal_type": stored})
+
+
+@pytest.mark.parametrize(
     ("with_own_token", "with_saved_token", "error"),
     [([], [], ""), ([{}], [], "the old cluster's data"), ([], [{}], "the old cluster's data")],
 )

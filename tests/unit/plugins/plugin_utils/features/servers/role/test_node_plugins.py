@@ -11,7 +11,7 @@ from unittest import mock
 
 import pytest
 
-from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl
+from ansible_collections.holdfast.raft.plugins.module_utils._base import hcl, managed_plugins
 from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import Refused
 from ansible_collections.holdfast.raft.plugins.module_utils._host.configuration.plugins import PluginSetup
 from ansible_collections.holdfast.raft.plugins.module_utils._host.installation.release import Release
@@ -123,6 +123,10 @@ def test_another_version_waits_for_its_restart_and_can_be_rolled_back(server: Se
     first_round = {"variables": {"_hf_keeps_versions": True}, "seen": {"previous_version": "openbao-2.7.4"}}
     server.task(NEWER_LDAP, settings=settings, state="restarted", **first_round)
     assert server.declared() == [own, ("auth", "ldap", "v0.1.0"), ("auth", "ldap", "v0.2.0")]
+
+
+def test_a_list_from_an_ini_inventory_is_read() -> None:
+    assert managed_plugins.parse(f"[{AWS}, {LDAP}]") == managed_plugins.parse([AWS, LDAP])
 
 
 def test_a_play_that_cannot_move_the_mounts_replaces_no_version(server: Server) -> None:
