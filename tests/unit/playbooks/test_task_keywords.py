@@ -213,6 +213,7 @@ CONSENTS = {
     "allow_ephemeral": "holdfast_allow_ephemeral",
     "allow_missing_plugins": "missing_plugins",
     "allow_newer_token": "allows_newer_token",
+    "allow_older_version": "older_version",
     "allow_unmount": "holdfast_confirm",
     "convert": "holdfast_convert",
     "ignore_quorum": "holdfast_recover_despite_quorum",

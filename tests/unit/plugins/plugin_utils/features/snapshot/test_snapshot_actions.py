@@ -86,7 +86,7 @@ def run_drill(host, check_mode=False, **changes):
     options = {name: option.get("default") for name, option in SPEC.items()}
     options.update(schedule=SCHEDULE, package="", seal={"static": {}, "transit": {}})
     options.update(changes)
-    return drill.run_drill(options, "n1", lambda: host, None, None, check_mode)
+    return drill.run_drill(options, "n1", lambda: host, run_inputs("drill").variables, None, check_mode)
 
 
 @pytest.mark.parametrize(
