@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import hashlib
+import os
 import shutil
 
 import pytest
@@ -14,10 +15,13 @@ from framework.products import IS_OPENBAO, LIVE, LIVE_GATE
 from framework.sequence_products import PLUGINS
 from framework.single_server import SingleServer, transit_seal
 
+from ansible_collections.holdfast.raft.plugins.module_utils._base.errors import RaftError
+from ansible_collections.holdfast.raft.plugins.module_utils._cluster.snapshot import present
 from ansible_collections.holdfast.raft.plugins.modules import raft_snapshot
 from ansible_collections.holdfast.raft.tests.unit.plugins.conftest import ModuleFailed, run_module
 
 OLD, NEW = "0.1.0", "0.2.0"
+OLDER = os.environ.get("BAO_BIN_OLDER", "")
 MOUNTS = ["auth/ldap/", "team/auth/ldap/"]
 
 pytestmark = [
@@ -159,3 +163,37 @@ def test_a_mount_behind_the_seal_of_a_namespace_fails_the_task_after_the_restore
         with pytest.raises(ModuleFailed, match=r"The data is restored.*plugins: own/\. Unseal"):
             server.restore()
         assert server.state() == ("saved", MOUNTS)
+
+
+@pytest.mark.skipif(not OLDER, reason="it needs OpenBao 2.6 as BAO_BIN_OLDER")
+@pytest.mark.parametrize("obstacle", ["key service", "failed probe", "no permission"])
+def test_no_obstacle_lets_a_removed_type_pass_unseen(program, tmp_path, monkeypatch, obstacle):
+    with contextlib.ExitStack() as stack:
+        seal = None
+        if obstacle == "key service":
+            seal = {"transit": stack.enter_context(transit_seal(LIVE, tmp_path / "transit"))}
+        server = stack.enter_context(Server(OLDER, tmp_path / "server", seal))
+        server.call("sys/mounts/secret", type="kv")
+        server.call("sys/auth/ldap", type="ldap")
+        rules = login.ADMINISTRATOR + '\npath "sys/storage/raft/snapshot" { capabilities = ["update"] }'
+        server.call("sys/policies/acl/blind", policy=rules)
+        blind_token = server.call("auth/token/create-orphan", policies=["blind"])["auth"]["client_token"]
+        server.save()
+        server.call("sys/auth/ldap", "DELETE")
+        server.program = program
+        server.change_to(None)
+
+        options = {"token": blind_token, "backup": False} if obstacle == "no permission" else {}
+        if obstacle == "failed probe":
+            failures = [RaftError("the membership is changing")]
+            download = present._download_start
+
+            def fail_once(leader):
+                if failures:
+                    raise failures.pop()
+                return download(leader)
+
+            monkeypatch.setattr(present, "_download_start", fail_once)
+        with pytest.raises(ModuleFailed, match="auth/ldap/"):
+            server.restore(take_over=True, **options)
+        assert server.read("secret/app")["value"] == ("later" if obstacle == "failed probe" else "saved")

@@ -189,11 +189,21 @@ def _compare_names(path: str, stored: t.Sequence[Registration], servers: Servers
         )
         plugins = [[plugin.kind, plugin.name, plugin.version] for plugin in changed]
         return Fit(unconfirmed=Unconfirmed(plugins=plugins, cause=cause), warnings=[warning])
+    fit = Fit()
     if is_older:
-        cause = "The snapshot is from before OpenBao 2.7, which needs a plugin for LDAP, Kerberos and RADIUS"
-        warning = f"{unreadable}. {cause}. If it has such mounts, first add their plugins to {managed_plugins.VARIABLE}"
-        return Fit(unconfirmed=Unconfirmed(cause=cause), warnings=[warning])
-    return Fit()
+        add_removed_types(fit, unreadable)
+    return fit
+
+
+def add_removed_types(fit: Fit, unknown: str) -> None:
+    """Have the restored cluster show its mounts of the types that 2.7 has removed. `unknown` says why not earlier."""
+    cause = "The snapshot is from before OpenBao 2.7, which needs a plugin for LDAP, Kerberos and RADIUS"
+    fit.unconfirmed.cause = cause
+    advice = f"If it has such mounts, first add their plugins to {managed_plugins.VARIABLE}"
+    fit.warnings.append(f"{unknown}. {cause}. {advice}")
+    plugins = [managed_plugins.Plugin(name, f"v{version}") for name, version in managed_plugins.REPLACEMENTS.items()]
+    for (kind, name), version in managed_plugins.versions_by_type(plugins).items():
+        fit.unconfirmed.plugins.append([kind, name, version])
 
 
 def _entry_for(kind: str, name: str, stored: t.Sequence[Registration]) -> str:

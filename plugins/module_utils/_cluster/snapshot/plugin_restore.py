@@ -20,6 +20,7 @@ from .. import module_base, plugin_mounts, token
 from . import editing, plugin_fit, restored_mounts
 from .metadata import Snapshot, SnapshotContents
 from .plugin_fit import Fit, Servers
+from .present import read_start
 from .restore import Restore
 from .stored_mounts import Keyring, Registration, registrations
 
@@ -53,20 +54,33 @@ class PluginRestore:
 
     def _compare(self) -> Fit:
         job = self._job
-        present = job.before.present
-        if job.before.product != OPENBAO or present is None:
-            keyring = self._keyring(job.contents) if job.contents.catalog else {}
-            return plugin_fit.compare(job.file, job.contents, keyring, None)
+        if job.before.product != OPENBAO:
+            return self._without_catalog()
         servers = Servers(job.before.leader.version, [])
         is_older = plugin_fit.is_from_before_the_plugins(job.contents, servers)
-        if not (is_older or present.catalog or job.contents.catalog):
+        present = job.before.present
+        if not (is_older or job.contents.catalog or (present and present.catalog)):
             return Fit()
-        if (is_older or present.catalog != job.contents.catalog) and not self._keyring(job.contents):
+        try:
+            present = present or read_start(job.cluster.leader())
+        except NotPossible as exc:
+            fit = self._without_catalog()
+            if is_older:
+                plugin_fit.add_removed_types(fit, f"{exc}, so it is unknown whether the servers can load its mounts")
+            return fit
+        opens_both = self._keyring(job.contents) and self._keyring(present)
+        if (is_older or present.catalog != job.contents.catalog) and not opens_both:
             self._key_sets.append(self._shares_from_command())
         # The leader's catalog has what it declares. Every token that may save the present state can read it there.
         plugins = registrations(present, self._keyring(present))
         servers = servers._replace(plugins=[plugin for plugin in plugins if plugin.is_declared is not False])
         return plugin_fit.compare(job.file, job.contents, self._keyring(job.contents), servers)
+
+    def _without_catalog(self) -> Fit:
+        """Return the mounts to test afterwards, because the servers' plugins are unknown."""
+        job = self._job
+        keyring = self._keyring(job.contents) if job.contents.catalog else {}
+        return plugin_fit.compare(job.file, job.contents, keyring, None)
 
     def _keyring(self, state: SnapshotContents) -> Keyring:
         keyrings = (state.keyring(shares, self._job.keys.static_keys()) for shares in self._key_sets)
