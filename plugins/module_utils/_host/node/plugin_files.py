@@ -47,6 +47,7 @@ class PluginFiles:
         self.plugins = [Plugin(*fields) for fields in controller_inputs.get("plugins") or ()]
         self.installed = installed
         self._keeps_installed = bool(controller_inputs.get("keeps_plugins"))
+        self._keeps_files = bool(controller_inputs.get("keeps_files"))
         self.is_pending = False  # The inventory has other plugins than those that the server keeps.
         if self._keeps_installed:
             self._keep_installed()
@@ -64,6 +65,8 @@ class PluginFiles:
 
     @functools.cached_property
     def directory(self) -> str:
+        if self._keeps_files and self.installed.managed:
+            return self.installed.directory
         own_directory = PluginSetup.of(rendering.added_items(self._options)).directory
         return own_directory or os.path.join(self._options["prefix"], DIRECTORY)
 
@@ -168,7 +171,7 @@ class PluginFiles:
 
         A new leader looks for that file before it updates the entry, and gives up without it.
         """
-        if self.installed.auto_register is False:
+        if self._keeps_files or self.installed.auto_register is False:
             return
         own_declarations = PluginSetup.of(rendering.added_items(self._options)).declarations
         for new in (*own_declarations, *self.declarations):

@@ -80,10 +80,9 @@ def plan_build(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
 def plan_restarts(inputs: RunInputs, preflight: Preflight) -> BuildPlan:
     """Plan which servers of a rolling restart keep their programs. Raise RaftError for an older version."""
     keeps = not preflight["has_leader"] and _changing_hosts(inputs)
-    return {
-        "keeping_programs": _hosts_with_data(inputs) if keeps else [],
-        "accepted_losses": version_change.accepted_losses(inputs, preflight["versions"]),
-    }
+    if keeps or inputs.reboots:  # No server gets the inventory's version.
+        return {"keeping_programs": _hosts_with_data(inputs) if keeps else []}
+    return {"keeping_programs": [], "accepted_losses": version_change.accepted_losses(inputs, preflight["versions"])}
 
 
 def _hosts_with_data(inputs: RunInputs) -> list[str]:
@@ -171,6 +170,7 @@ def _repair(inputs: RunInputs, plan: BuildPlan, fault: str) -> ModuleResult:
         "saving_after_unseal": [],
         "moves_mounts": moves_mounts,
         "reloads_mounts": moves_mounts,
+        "strands_mounts": moves_mounts and bool(plan["keeping_programs"]),
         "configuring": list(inputs.wanted),
     }
     warning = (

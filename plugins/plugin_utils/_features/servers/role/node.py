@@ -227,7 +227,7 @@ class NodeTask:
         inspection = options["seen"] or {}
         package = packages.described()
         keeps_plugins = self._keeps_files or self._is_in_plan("keeping_programs")
-        if not self._keeps_files:
+        if not keeps_plugins:  # The inventory's options need not suit the program that the server keeps.
             validate(options, package, auto_join, pgp=needs_pgp)
         contents = {name: read_pem(self.loader, options, name, dry_run) for name in TLS}
         if not dry_run:

@@ -73,6 +73,12 @@ def test_an_older_version_is_accepted_only_while_a_server_has_it(playbook):
         planned(playbook, DOWNGRADED, {"versions": ["2.0.1"]})
 
 
+def test_a_restart_that_installs_no_version_is_not_refused_for_an_older_one():
+    assert planned("rolling_restart", DOWNGRADED, NO_LEADER)["keeping_programs"] == ALL
+    rebooting = run_inputs("rolling_restart", hosts=DOWNGRADED, holdfast_reboot=True)
+    assert leaderless.plan_restarts(rebooting, {"has_leader": True, "versions": ["2.0.1"]}) == {"keeping_programs": []}
+
+
 def judged(monkeypatch, hosts, failed=(), step=0, **status):
     """Return the verdict on unsealed servers with this `status`, whose log grows by `step` between two readings."""
     plan = {**planned("build", hosts, NO_LEADER), "voters": ALL}

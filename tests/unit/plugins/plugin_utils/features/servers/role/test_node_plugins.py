@@ -32,11 +32,12 @@ OWN_BLOCK = {"plugin": {"auth": {"own": {"command": "own", "version": "v1.0.0"}}
 class Server(Host):
     """A host with OpenBao, and its controller. `fetched` and `uploaded` name the plugins of the last task."""
 
-    def __init__(self, root: pathlib.Path) -> None:
+    def __init__(self, root: pathlib.Path, version: str = "2.7.4") -> None:
         super().__init__(root)
         self.prefix = str(root / "bao")
         self.directory = root / "bao" / "plugins"
-        self._package = release(self, "2.7.4")
+        self.version = version
+        self._package = release(self, version)
         self.fetched: list[str] = []
         self.uploaded: list[str] = []
 
@@ -48,7 +49,7 @@ class Server(Host):
             return self.run(check=check, **{**module_arguments, "_given": inputs})
 
         host = mock.Mock(execute=execute, upload=self._upload)
-        package = Package("", "2.7.4", [], self._package["release"])
+        package = Package("", self.version, [], self._package["release"])
         task_vars = {"inventory_hostname": "n1", "_hf_member": {}, **dict(variables)}
         task = node.NodeTask(host, task_vars, check, mock.Mock(template=lambda value: value), None, mock.Mock())
         arguments["plugins"] = list(entries)
@@ -57,6 +58,7 @@ class Server(Host):
             patch.setattr(node.forecast, "is_users_play", lambda _variables: False)
             patch.setattr(node.forecast, "record", lambda _forecast: None)
             patch.setattr(node.HostPackage, "described", lambda _self: package)
+            patch.setattr(node.HostPackage, "is_pending", lambda _self: False)
             return task.run({**DEFAULTS, "api_addr": "https://127.0.0.1:1", **arguments}, arguments)
 
     def _fetch(self, plugin: t.Any, *_arguments: object) -> str:
@@ -123,6 +125,24 @@ def test_another_version_waits_for_its_restart_and_can_be_rolled_back(server: Se
     first_round = {"variables": {"_hf_keeps_versions": True}, "seen": {"previous_version": "openbao-2.7.4"}}
     server.task(NEWER_LDAP, settings=settings, state="restarted", **first_round)
     assert server.declared() == [own, ("auth", "ldap", "v0.1.0"), ("auth", "ldap", "v0.2.0")]
+
+
+def test_a_recovery_keeps_the_plugins_in_their_own_directory(server: Server, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(node.NodeTask, "_find_keepable", lambda *_: {"installation": "", "has_usable_files": True})
+    server.task(LDAP, settings={"plugin_directory": str(server.root / "own")})
+    store_data(server.root / "data", OWN)
+    plan = {"keeping_files": ["n1"], "judged_losses": ["holdfast_node_settings"]}
+    server.task(LDAP, state="restarted", variables={"holdfast_plan": plan})
+    assert (server.fetched, server.directory.exists()) == ([], False)
+    assert server.declared() == [("auth", "ldap", "v0.1.0")]
+
+
+def test_a_kept_program_need_not_suit_the_plugins_of_the_inventory(tmp_path: pathlib.Path) -> None:
+    server = Server(tmp_path, "2.5.0")
+    server.task()
+    store_data(server.root / "data", OWN)
+    server.task(LDAP, state="restarted", variables={"holdfast_plan": {"keeping_programs": ["n1"]}})
+    assert server.declared() == []
 
 
 def test_a_list_from_an_ini_inventory_is_read() -> None:
