@@ -17,4 +17,6 @@
 
 - name: Take the restart lock on the new leader
   ansible.builtin.include_tasks: gate.yml
-  when: _hf_stepped is changed
+  when:
+    - holdfast_plan.voting_hosts != [inventory_hostname]
+    - _hf_stepped is changed
