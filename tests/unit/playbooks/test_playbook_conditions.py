@@ -334,6 +334,7 @@ def restarts(entry):
 def events_of_restarts(playbook, plan, options):
     """Return the events on one host for each play that restarts the servers in the plan's list."""
     usual_plan = {"handing_over": [], "members": ["n1", "n2", "n3"], "service": "", "restart_tasks": "restart"}
+    usual_plan["voting_hosts"] = usual_plan["members"]
     variables = {"_hf_restart_lock": {}, "_hf_stepped": {}, **planned(**usual_plan | plan), **options}
     plays = [play for play in load(playbook) if "='restarting" in play.get("hosts", "")]
     assert plays
