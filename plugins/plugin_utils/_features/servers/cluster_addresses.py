@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a run may do for members of OpenBao or Vault whose cluster address differs from the one in their data."""
+"""The rules for members of OpenBao or Vault whose cluster address differs from the one in their data."""
 
 from __future__ import annotations
 
