@@ -164,6 +164,7 @@ class Judge:
             result = self.attempt(task)
             if result.succeeded:
                 return ""
+            self._unseal_namespaces()
         tried_commands: list[str] = []
         for has_diagnosis in (False, True):
             commands = result.commands
