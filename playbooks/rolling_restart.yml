@@ -105,6 +105,9 @@
 - name: Roll back a configuration with which no server can lead
   ansible.builtin.import_playbook: steps/roll_back.yml
 
+- name: Finish a migration to unseal keys
+  ansible.builtin.import_playbook: steps/restart_again.yml
+
 - name: Inspect the cluster
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='wanted') }}"
   strategy: linear

@@ -1,4 +1,9 @@
 ---
+bugfixes:
+  - >-
+    build, rolling_restart - after a migration to unseal keys, the former standbys of OpenBao and Vault restart once
+    more. They could save no snapshot as the leader.
+  - recover_quorum - a dry run that plans a recovery no longer says that nothing would change.
 breaking_changes:
   - >-
     recover_quorum - the servers keep their version, plugins and settings, apart from what they need in order to serve.

@@ -14,10 +14,13 @@ import typing as t
 
 from ....module_utils._base import symptoms
 from ....module_utils._base.errors import RaftError
+from ....module_utils._base.products import HOLDFAST
+from ....module_utils._base.results import Preflight
 from ....module_utils._features.status.state import ClusterState
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.plan import ModuleResult, kept
 from ..._plan.run_inputs import RunInputs
+from ..status import seal_migration
 from .failure import rescued_symptoms
 from .plan import BuildPlan
 
@@ -47,6 +50,18 @@ def _undoable(inputs: RunInputs, restarting: t.Sequence[str]) -> list[str]:
         if host not in restarting and not inspection.get("restart") and inspection.get("change") == last_change:
             changed_by_interrupted_run.append(host)
     return [*changed_by_interrupted_run, *changing[:-1]]
+
+
+def after_migration(inputs: RunInputs, preflight: Preflight, restarting: t.Sequence[str]) -> BuildPlan:
+    """Plan a second restart of the servers that are unsealed before a migration to unseal keys has ended.
+
+    On OpenBao and Vault, only the one that migrates keeps the new seal's key. Another leader could save no snapshot.
+    """
+    is_affected = preflight["product"] != HOLDFAST.name and seal_migration.returns_to_unseal_keys(inputs)
+    if not is_affected or not restarting or inputs.check_mode:
+        return {}
+    hosts = [host for host in inputs.wanted if host in inputs.play_hosts and host not in preflight["joining"]]
+    return {"restarting_again": [host for host in hosts if host != restarting[-1]]}
 
 
 def dead_mounts(info: ClusterState) -> list[str]:

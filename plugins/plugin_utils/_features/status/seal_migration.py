@@ -10,6 +10,7 @@ import typing as t
 
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.seal import blocks
+from ....module_utils._cluster.seal.unseal import SHAMIR
 from ..._plan.plan import Plan
 from ..._plan.run_inputs import RunInputs
 
@@ -50,8 +51,18 @@ def has_ended(inputs: RunInputs, plan: Plan, state: SealState) -> bool:
     return plan["before"].get("seal_migrates", False) or old_seal(inputs, plan) not in ("", state.seal_type)
 
 
+def returns_to_unseal_keys(inputs: RunInputs) -> bool:
+    """Return whether the run takes auto-unseal away from a server with data."""
+    return _seals(inputs, "wanted") == {SHAMIR} and _seals(inputs, "configured") != {SHAMIR}
+
+
 def _common_seal(inputs: RunInputs, version: t.Literal["configured", "wanted"]) -> str:
     """Return the seal that the configuration of all hosts with data enables, or ""."""
+    seal_types = _seals(inputs, version)
+    return seal_types.pop() if len(seal_types) == 1 else ""
+
+
+def _seals(inputs: RunInputs, version: t.Literal["configured", "wanted"]) -> set[str]:
     seal_types = set()
     for host in inputs.play_hosts:
         inspection = inputs.registered(host).inspection
@@ -60,4 +71,4 @@ def _common_seal(inputs: RunInputs, version: t.Literal["configured", "wanted"]) 
         # `wanted` is None if a setting or an environment variable chooses the seal.
         if is_installed and seal.get("wanted") is not None and blocks.UNKNOWN not in seal[version]:
             seal_types.add(blocks.enabled(seal[version]))
-    return seal_types.pop() if len(seal_types) == 1 else ""
+    return seal_types

@@ -56,6 +56,22 @@ def test_another_build_is_a_change_and_another_python_is_not(previous, version, 
     assert (change.describe() if change.hosts else "") == description
 
 
+@pytest.mark.parametrize("playbook", ["build", "rolling_restart"])
+@pytest.mark.parametrize(
+    ("product", "configured", "wanted", "again"),
+    [
+        ("Vault", {"transit": {"disabled": False}}, {"transit": {"disabled": True}}, ["n1", "n2"]),
+        ("Vault", {"transit": {"disabled": True}}, {}, []),
+        ("Vault", {}, {"transit": {"disabled": False}}, []),
+        ("holdfast", {"transit": {"disabled": False}}, {"transit": {"disabled": True}}, []),
+    ],
+)
+def test_the_standbys_restart_again_after_a_migration_to_unseal_keys(playbook, product, configured, wanted, again):
+    inspection = {**host(version=OLD)["_holdfast_node_seen"], "seal": {"configured": configured, "wanted": wanted}}
+    plan = planned(playbook, {name: {"_holdfast_node_seen": inspection} for name in ALL}, {"product": product})
+    assert plan.get("restarting_again", []) == again
+
+
 @pytest.mark.parametrize("playbook", ["build", "upgrade", "grow", "rolling_restart"])
 def test_no_other_build_starts_beside_servers_with_an_old_format(playbook):
     hosts = dict.fromkeys(ALL, host("0.9.0-aa", "0.9.0-bb", server="holdfast"))
