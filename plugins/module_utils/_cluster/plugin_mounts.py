@@ -20,7 +20,7 @@ from . import plugin_catalog
 from .plugin_catalog import Json
 
 LATEST = "latest"
-# That version also reloads a plugin on the standbys, and can reload a mount that lacked its plugin.
+# That version can also reload a mount that lacked its plugin. A reload reaches the standbys only from 2.7.2 on.
 HAS_LATEST = (2, 7)
 RELOAD = "sys/plugins/reload/backend"
 MAX_PATHS = 5

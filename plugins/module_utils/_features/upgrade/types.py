@@ -170,15 +170,15 @@ def plugin_error(api: Api, mount: Mount, plugins: PluginSetup, old_plugins: Plug
         return "is registered as a plugin, but no executable in this host's plugin_directory has its checksum"
     if mount.kind == "database":
         return "" if _is_listed(api, mount) else NOT_FOUND
-    reason = _trial_error(api, mount)
+    reason = _trial_error(api, mount, plugins)
     if reason != NOT_FOUND or not declarations:
         return reason
     if not mount.version and declarations[0].version:
-        return _unpinned_error(mount, declarations[0].version)
+        return _unpinned_error(mount, declarations[0].version, plugins)
     return "is declared, but not registered: check its version, its file and plugin_auto_register"
 
 
-def _trial_error(api: Api, mount: Mount) -> str:
+def _trial_error(api: Api, mount: Mount, plugins: PluginSetup) -> str:
     """Mount a type in the empty server, and return the reason why an existing mount of it would not work, or ""."""
     table = "sys/auth" if mount.kind == "auth" else "sys/mounts"
     request: dict[str, t.Any] = {"type": mount.name}
@@ -193,15 +193,18 @@ def _trial_error(api: Api, mount: Mount) -> str:
     # A new mount gets the newest version of a plugin. An existing one does not.
     version = plugin_catalog.pinned_version(api.request("GET", table)["data"][f"{mount.path}/"])
     if version and not mount.version and not _is_listed(api, mount):
-        return _unpinned_error(mount, version)
+        return _unpinned_error(mount, version, plugins)
     return ""
 
 
-def _unpinned_error(mount: Mount, version: str) -> str:
+def _unpinned_error(mount: Mount, version: str, plugins: PluginSetup) -> str:
+    error = f"exists only as the plugin {version}, which a mount must ask for"
+    if any(plugin in plugins.managed for plugin in plugins.find(mount.kind, mount.name)):
+        return error  # The playbook upgrade moves the mount.
     command = "auth" if mount.kind == "auth" else "secrets"
     return (
-        f"exists only as the plugin {version}, which a mount must ask for. First run build with the old version, the "
-        f"plugin and plugin_auto_register: true, and then `bao {command} tune -plugin-version={version} PATH`"
+        f"{error}. First run build with the old version, the plugin and plugin_auto_register: true, and then "
+        f"`bao {command} tune -plugin-version={version} PATH`"
     )
 
 

@@ -44,6 +44,8 @@ def of_build(inputs: RunInputs, plan: BuildPlan) -> t.Iterator[Change]:
     yield from of_second_restarts(inputs, plan)
     yield from of_restarts(inputs, plan)
     yield from _of_seal(inputs, plan)
+    for versions in plan.get("plugin_versions", ()):
+        yield Change(f"changed the version of {versions}")
     if has_changed(inputs, "_hf_moved"):
         yield Change(f"loaded the plugins of {', '.join(result_of(inputs, '_hf_moved')['moved'])}")
     if has_changed(inputs, "_hf_audited"):

@@ -157,7 +157,8 @@ def _may_hide_leader(nodes: t.Sequence[Node]) -> bool:
 def _repair(inputs: RunInputs, plan: BuildPlan, fault: str) -> ModuleResult:
     """Return the result that restarts all servers at once, with everything that the inventory has."""
     has_all_hosts = set(inputs.wanted) <= set(inputs.play_hosts)
-    moves_mounts = has_all_hosts and bool(plugin_change.wanted_versions(inputs)) and bool(plan["voters"])
+    plugins = [list(kind_and_name) for kind_and_name in plugin_change.wanted_versions(inputs)]
+    moves_mounts = has_all_hosts and bool(plugins) and bool(plan["voters"])
     entries: BuildPlan = {
         "is_repair": True,
         "keeping_programs": [],
@@ -169,7 +170,7 @@ def _repair(inputs: RunInputs, plan: BuildPlan, fault: str) -> ModuleResult:
         "checking_version_after_unseal": [],
         "saving_after_unseal": [],
         "moves_mounts": moves_mounts,
-        "reloads_mounts": moves_mounts,
+        "changing_plugins": plugins if moves_mounts else [],
         "strands_mounts": moves_mounts and bool(plan["keeping_programs"]),
         "configuring": list(inputs.wanted),
     }

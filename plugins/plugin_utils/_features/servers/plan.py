@@ -112,6 +112,7 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     testing_seal: list[str]  # the hosts that try their key service
     seal_errors: dict[str, str]  # the errors that the API has reported, by host
     handing_over: list[str]  # the last server with the old configuration, if a server with the new one must lead first
+    restarting_again: list[str]  # the servers that load the unseal keys after a seal migration
     rollback_candidates: list[str]  # the servers that get the new configuration before it
     rolling_back: list[str]  # the same, once none of them could lead
     dead_mounts: list[str]  # the paths of the mounts that served nothing before the run
@@ -123,7 +124,8 @@ class BuildPlan(NetworkPlan, JoinPlan, total=False):
     strands_mounts: bool  # The run takes away a version of a plugin or a built-in type, which a mount may ask for.
     hidden_mounts: list[str]  # the sealed namespaces, and the mounts at risk that the restarts have sealed
     moves_mounts: bool  # All servers have the plugins at the end, and the run moves the mounts to them.
-    reloads_mounts: bool  # The run changes the plugins or the version, so it reloads all their mounts.
+    changing_plugins: list[list[str]]  # the kind and type of each plugin that gets another version or another server
+    plugin_versions: list[str]  # the report's lines, such as `auth-ldap: 0.1.0 -> 0.2.0`
     # A change of the version
     rollback_snapshot: RollbackSnapshot  # the snapshot to save before the version changes
     saving_first: list[str]  # one host, if that snapshot is saved before the first change

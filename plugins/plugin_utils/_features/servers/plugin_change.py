@@ -55,15 +55,16 @@ def plan_change(
     plan: BuildPlan = {"moves_mounts": is_complete and bool(preflight["token"])}
     new_version = version_change.detect(inputs, [*starting, *restarting])
     with_other_plugins = version_change.with_other_plugins(inputs, [*starting, *restarting])
-    is_changed = new_version.hosts or any(_gets_other_versions(inputs, host, versions) for host in with_other_plugins)
+    changing = versions if new_version.hosts else _with_other_versions(inputs, with_other_plugins, versions)
     uses_latest = plugin_mounts.has_latest(preflight["versions"])
     replaces_types = any(managed_plugins.replacement(kind, name) for kind, name in versions)
     loses_types = replaces_types and not uses_latest and plugin_mounts.has_latest(new_version.new_builds)
-    plan["strands_mounts"] = bool(is_changed) and (loses_types or _drops_a_version(inputs, versions))
-    if not (is_changed and preflight["has_leader"] and preflight["token"]):
+    plan["strands_mounts"] = bool(changing) and (loses_types or _drops_a_version(inputs, versions))
+    plan["plugin_versions"] = _describe_versions(inputs, with_other_plugins)
+    if not (changing and preflight["has_leader"] and preflight["token"]):
         return plan
 
-    survey = run_module(functools.partial(_survey, versions=versions))
+    survey = run_module(functools.partial(_survey, versions=changing))
     if survey.denied and not inputs.use_override(overrides.MOUNT_TYPES):
         raise RaftError(
             f"The mounts may have to move to the plugins of {managed_plugins.VARIABLE}, and the token may not read "
@@ -78,7 +79,8 @@ def plan_change(
         could_fail = mount.pinned not in (mount.wanted, LATEST) and (mount.pinned or new_version.hosts)
         if could_fail and not (uses_latest and mount.pinned and mount.kind != "database"):
             at_risk.append(mount)
-    plan.update({"preparing_mounts": list(inputs.play_hosts), "reloads_mounts": True})
+    plan["preparing_mounts"] = list(inputs.play_hosts)
+    plan["changing_plugins"] = [list(kind_and_name) for kind_and_name in changing]
     plan["mounts_at_risk"] = [mount.label for mount in at_risk]
     plan["hidden_mounts"] = survey.sealed if plan["strands_mounts"] else []
     if at_risk:
@@ -98,11 +100,32 @@ def _declared(inputs: RunInputs) -> list[list[str]]:
     return declared
 
 
-def _gets_other_versions(inputs: RunInputs, host: str, versions: Versions) -> bool:
-    """Return whether a host's change concerns the mounts. Another file or a seal's plugin does not."""
+def _installed_versions(inputs: RunInputs, host: str, kind: str, name: str) -> set[str]:
     declared = inputs.registered(host).inspection.get("registered_plugins", ())
-    installed = {((kind, name), version) for kind, name, version in declared if (kind, name) in versions}
-    return installed != set(versions.items())
+    return {plugin[2] for plugin in declared if plugin[:2] == [kind, name]}
+
+
+def _with_other_versions(inputs: RunInputs, hosts: t.Sequence[str], versions: Versions) -> Versions:
+    """Return the plugins whose change on these hosts concerns the mounts. Another file does not."""
+    changing = {}
+    for (kind, name), version in versions.items():
+        if any(_installed_versions(inputs, host, kind, name) != {version} for host in hosts):
+            changing[kind, name] = version
+    return changing
+
+
+def _describe_versions(inputs: RunInputs, hosts: t.Sequence[str]) -> list[str]:
+    """Return the old and the new version of each plugin that gets another one on these hosts."""
+    lines = set()
+    for host in hosts:
+        for plugin in managed_plugins.parse(RunVariables(inputs.hostvars[host]).value(managed_plugins.VARIABLE)):
+            for version in _installed_versions(inputs, host, plugin.kind, plugin.types[0]) - {plugin.version}:
+                lines.add(f"{plugin.name}: {version[1:]} -> {plugin.version[1:]}")
+    return sorted(lines)
+
+
+def _is_changing(plan: BuildPlan, mount: Mount) -> bool:
+    return [mount.kind, mount.name] in plan.get("changing_plugins", ())
 
 
 def _drops_a_version(inputs: RunInputs, versions: Versions) -> bool:
@@ -166,7 +189,7 @@ def prepare_mounts(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) ->
     def prepare(caller: module_base.Caller) -> list[str]:
         survey = _survey(caller, wanted_versions(inputs))
         for mount in survey.mounts:
-            if mount.pinned in (mount.wanted, LATEST):
+            if mount.pinned in (mount.wanted, LATEST) or not _is_changing(plan, mount):
                 continue
             if survey.is_registered(mount, mount.wanted):
                 survey.move(mount, uses_latest)
@@ -195,22 +218,21 @@ def prepare_mounts(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) ->
 def move_mounts(inputs: RunInputs, run_module: RunModule, plan: BuildPlan) -> ModuleResult:
     """Let every mount run the version of holdfast_plugins. With an `error`, the run goes on, and fails at its end."""
     versions = wanted_versions(inputs)
-    is_changed = plan.get("reloads_mounts")
-    if not versions or (inputs.check_mode and not is_changed):
+    if not versions or (inputs.check_mode and not plan.get("changing_plugins")):
         return {"moved": []}
     nodes = leaders.read_nodes(inputs, run_module, inputs.wanted)
     uses_latest = plugin_mounts.has_latest(node.version for node in nodes.values() if node.version)
-    # A standby that serves reads has loaded its plugins before the new leader registered them.
-    reloads_all = uses_latest and is_changed
     moved: list[str] = []
 
     def move(caller: module_base.Caller) -> list[str]:
         survey = _survey(caller, versions)
+        # A standby that serves reads has loaded its plugins before the new leader registered them.
+        reloading = [mount for mount in survey.mounts if uses_latest and _is_changing(plan, mount)]
         if inputs.check_mode:  # The leader has not registered the new versions.
-            moved.extend(mount.label for mount in survey.mounts if reloads_all or not mount.is_current)
+            moved.extend(mount.label for mount in survey.mounts if mount in reloading or not mount.is_current)
             return []
         errors = []
-        for mount in survey.mounts if reloads_all else survey.outdated():
+        for mount in dict.fromkeys([*reloading, *survey.outdated()]):
             try:
                 survey.move(mount, uses_latest)
             except ApiError as exc:

@@ -185,6 +185,22 @@ def test_another_file_for_the_same_version_needs_no_permission(monkeypatch):
     assert not plugin_change.move_mounts(cluster.inputs, _call, cluster.plan())["error"]
 
 
+def test_a_new_plugin_leaves_the_mounts_of_the_others_alone(monkeypatch):
+    cluster = Cluster(monkeypatch, "2.7.4", NEW)
+    cluster.mount["running_plugin_version"] = NEW
+    cluster.registered, cluster.capabilities = [NEW], ["read"]
+    for variables in cluster.inputs.hostvars.values():
+        variables["holdfast_plugins"].append("auth-radius 0.2.0")
+    plan = cluster.plan()
+    plugin_change.prepare_mounts(cluster.inputs, _call, plan)
+    assert not plugin_change.move_mounts(cluster.inputs, _call, plan)["changed"]
+    assert (cluster.mount["plugin_version"], plan["plugin_versions"]) == (NEW, [])
+
+
+def test_the_report_gets_the_old_and_the_new_version(monkeypatch):
+    assert Cluster(monkeypatch, "2.7.4", OLD).plan()["plugin_versions"] == ["auth-ldap: 0.1.0 -> 0.2.0"]
+
+
 @pytest.mark.parametrize("denied", ["team/sys/auth", "team/sys/mounts/auth/staff/tune"])
 def test_a_denied_move_is_left_to_the_end_of_the_run(monkeypatch, denied):
     cluster = Cluster(monkeypatch, "2.7.4", OLD)
