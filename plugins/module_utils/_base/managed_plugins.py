@@ -86,6 +86,11 @@ class Plugin(t.NamedTuple):
         return [self.file, f"{self.file}-{hashlib.sha256(self.checksum.encode()).hexdigest()[:8]}"]
 
 
+def name_in_file(file: str) -> str:
+    """Return the name of the plugin whose executable is called `file`."""
+    return VERSION.split(file[len(FILE_PREFIX) :])[0].rstrip("-")
+
+
 def parse(entries: t.Any) -> list[Plugin]:
     """Return the plugins in a value of holdfast_plugins. Raise Refused if it is invalid."""
     if isinstance(entries, str):

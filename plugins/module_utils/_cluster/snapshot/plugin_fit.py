@@ -210,6 +210,5 @@ def _entry_for(kind: str, name: str, stored: t.Sequence[Registration]) -> str:
     """Return the entry of holdfast_plugins for a type, in the snapshot's own version if it has one, or ""."""
     for plugin in stored:
         if (plugin.kind, plugin.name) == (kind, name) and plugin.file.startswith(managed_plugins.FILE_PREFIX):
-            published_name = plugin.file[len(managed_plugins.FILE_PREFIX) :].partition(f"-{plugin.version}")[0]
-            return f"{published_name} {plugin.version[1:]}"
+            return f"{managed_plugins.name_in_file(plugin.file)} {plugin.version[1:]}"
     return managed_plugins.replacement(kind, name)

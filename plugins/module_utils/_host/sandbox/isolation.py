@@ -19,7 +19,7 @@ import sys
 import typing as t
 
 from ..._base.errors import RaftError, Refused
-from ..._base.managed_plugins import FILE_PREFIX
+from ..._base.managed_plugins import FILE_PREFIX, name_in_file
 from ..._base.products import HOLDFAST
 from ..._base.waiter import Waiter
 from ..configuration.plugins import PluginSetup
@@ -95,6 +95,8 @@ def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]
     if order.product == HOLDFAST.name:
         return dataclasses.replace(order, new_plugins={}), [], {}
     current = PluginSetup.of(Settings.of_files(order.program, order.files, {}).items)
+    declarations = [plugin for plugin in current.declarations if not _is_unlisted(order, plugin.file)]
+    current = dataclasses.replace(current, declarations=declarations)
     new = PluginSetup.load(order.new_plugins) if order.new_plugins else current
     if new.directory == os.devnull and current.managed:  # An upgrade keeps the files that the catalog names.
         new = dataclasses.replace(new, directory=current.directory)
@@ -123,11 +125,20 @@ def with_plugins(order: Order) -> tuple[Order, list[str], dict[str, t.BinaryIO]]
     return dataclasses.replace(order, plugins=plugins, new_plugins=new_plugins), options, copies
 
 
+def _is_unlisted(order: Order, name: str) -> bool:
+    """Return whether a drill's inventory has no version of the plugin in this file. A rehearsal needs the old ones."""
+    if order.empty_host_plugins is None or order.package or not name.startswith(FILE_PREFIX):
+        return False
+    return name_in_file(name) not in map(name_in_file, order.empty_host_plugins)
+
+
 def _is_left_over(order: Order, current: PluginSetup, name: str) -> bool:
     """Return whether a file of holdfast_plugins must not help a drill, because a rebuild would have to do without it.
 
     A rebuild takes such a file's entry out of the snapshot's catalog, unless only a key service can decrypt that.
     """
+    if _is_unlisted(order, name):
+        return True
     if order.empty_host_plugins is None or not order.relay or not name.startswith(FILE_PREFIX):
         return False
     return name not in order.empty_host_plugins and name not in [plugin.file for plugin in current.managed]

@@ -183,17 +183,25 @@ def test_the_sandbox_gets_only_the_executables_and_both_declarations(tmp_path, d
 
 
 @pytest.mark.parametrize(
-    ("relay", "is_drill", "names"), [(3, True, ["a", "b"]), (0, True, ["a", "b", "c"]), (3, False, ["a", "b", "c"])]
+    ("relay", "listed", "package", "versions"),
+    [
+        (3, "auth-ldap-v2.0.0", "", "12"),
+        (0, "auth-ldap-v2.0.0", "", "123"),
+        (3, None, "", "123"),
+        (0, "auth-radius-v1.0.0", "", ""),
+        (0, "auth-radius-v1.0.0", "openbao.tar.gz", "123"),
+    ],
 )
-def test_a_drill_lacks_the_plugin_files_without_which_a_rebuild_would_fail(tmp_path, relay, is_drill, names):
-    for name in "abc":
-        (tmp_path / f"holdfast-plugin-{name}").touch(0o755)
-    block = 'plugin "auth" "ldap" { command = "holdfast-plugin-a" }'
+def test_a_drill_lacks_the_plugin_files_without_which_a_rebuild_would_fail(tmp_path, relay, listed, package, versions):
+    for version in "123":
+        (tmp_path / f"holdfast-plugin-auth-ldap-v{version}.0.0").touch(0o755)
+    block = 'plugin "auth" "ldap" { command = "holdfast-plugin-auth-ldap-v1.0.0" }'
     (tmp_path / "server.hcl").write_text(f'plugin_directory = "{tmp_path}"\n{block}\n')
-    fields = {"relay": relay, "empty_host_plugins": ["holdfast-plugin-b"] if is_drill else None}
+    fields = {"relay": relay, "package": package, "empty_host_plugins": listed and [f"holdfast-plugin-{listed}"]}
     order = Order("prod", "OpenBao", "bao", [], "", 1, files=[str(tmp_path / "server.hcl")], **fields)
-    options = sandbox.with_plugins(order)[1]
-    assert sorted(option[-1] for option in options if option.startswith(str(tmp_path))) == names
+    order, options, _copies = sandbox.with_plugins(order)
+    assert sorted(option[-5] for option in options if option.startswith(str(tmp_path))) == list(versions)
+    assert bool(order.plugins["declarations"]) == bool(versions)
 
 
 def test_a_replaced_program_is_noticed(tmp_path):
