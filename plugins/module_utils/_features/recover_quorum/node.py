@@ -14,7 +14,7 @@ from ..._base.address import covers, host_of
 from ..._base.results import Inspection
 from ..._host import facts
 from ..._host.checks import conflicts
-from ..._host.configuration import config, diff, unit_file
+from ..._host.configuration import config, diff, lasting, unit_file
 from ..._host.configuration.config_file import ConfigFile
 from ..._host.configuration.settings import parse_environment
 from ..._host.node import host_setup, losses, tls_files
@@ -84,6 +84,9 @@ class KeptNode(Node):
             losses.check_certificates(instance, inspection)
         elif tls_files.is_new_chain(instance, inspection["certificate"]):
             pending.append("certificate")
+        undefined = wanted.set_variables - set(instance.options["_given"].get("variables", ()))
+        if undefined & set(lasting.OF_CERTIFICATE):  # A new host's certificate would lack what clients need.
+            pending.append("certificate variables")
 
         if not self.version.is_current():
             self.version.install(self._archive())

@@ -57,6 +57,15 @@ def test_a_survivor_keeps_its_files_without_their_variables(tmp_path, version):
     assert files_of(survivor.host) == files
 
 
+def test_an_undefined_variable_of_the_certificates_is_pending(tmp_path):
+    survivor = Survivor(tmp_path)
+    given = {**survivor.given, "variables": {"holdfast_pki_subject_alt_names": True}}
+    survivor.host.run("configured", _given=given, **survivor.tls, **SETTINGS)
+    assert survivor.recover(**SETTINGS)["pending"] == ["certificate variables"]
+    survivor.given = given
+    assert survivor.recover(**SETTINGS)["pending"] == []
+
+
 @pytest.mark.parametrize(("edit", "pending"), [({}, []), ({"hcl": "ui = false"}, ["settings"])])
 def test_a_new_port_changes_only_the_addresses(tmp_path, edit, pending):
     survivor = Survivor(tmp_path)

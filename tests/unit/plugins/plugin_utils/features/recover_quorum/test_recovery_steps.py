@@ -521,6 +521,7 @@ BARE = {"server": "OpenBao 2.7.5", "version": "openbao-2.7.5", "previous_version
         pytest.param(kept(), BARE, ["n1", "n2"], ["n1"], id="the inventory describes the survivor"),
         pytest.param(kept("2.7.4", "certificate"), BARE, ["n1", "n2"], ["n1"], id="a certificate is no obstacle"),
         pytest.param(kept("2.7.4", "version"), BARE, ["n1"], ["n1"], id="a bare host waits"),
+        pytest.param(kept("2.7.4", "certificate variables"), BARE, ["n1"], ["n1"], id="also for a forgotten name"),
         pytest.param(kept(), kept("2.6.6", "version"), ["n1", "n2"], ["n1"], id="an older one must follow"),
         pytest.param(kept("2.7.4", "settings"), kept("2.6.6", "version"), ["n1"], ["n1"], id="or wait"),
     ],

@@ -186,6 +186,7 @@ SERVES = "cluster prod is in service, leader: n1"
 SUMMARY = {"made_at": float("inf"), "summary": "cluster prod is healthy\nnext:", "seal_type": "shamir"}
 SHOWN = SUMMARY["summary"].splitlines()
 ADOPTS = {"adoption": "adopt", "restarting": NAMES}
+RECOVERS = {"stage": "recover", "survivor": {"node_id": "n1"}, "starting": [], "fence_choices": ["a choice"]}
 MOVED = {"was_finished": True, "migrated_hosts": NAMES}
 FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.fetched"}}
 
@@ -195,6 +196,12 @@ FETCHED = {"_hf_fetched": {"file": "stored.snap", "path": "/saved/holdfast-prod.
     [
         ("build", HEALTHY, {"registered": {"_hf_summary": SUMMARY}}, ["nothing changed", *SHOWN]),
         ("build", HEALTHY, {"check_mode": True}, ["nothing would change"]),
+        (
+            "recover_quorum",
+            HEALTHY,
+            {"check_mode": True, "planned": RECOVERS},
+            ["would have brought the cluster back into service, with the data of n1", "a choice"],
+        ),
         (
             "recover_secrets",
             HEALTHY,
