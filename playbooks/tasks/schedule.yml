@@ -26,11 +26,13 @@
     - holdfast_plan.schedule == 'present'
     - not ansible_check_mode
     - ansible_play_hosts == ansible_play_hosts_all  # The leader may be the host that has failed.
+    - not _hf_leader_is_retired
     - _hf_jobs | length > 0
     - _hf_jobs | select('unreachable') | list | length == 0
     - _hf_jobs | select('failed') | list | length == 0
     - _hf_jobs | selectattr('leader', 'defined') | selectattr('leader') | list | length == 0
   vars:
+    _hf_leader_is_retired: "{{ holdfast_plan.before.has_retired_leader | default(false) }}"  # It keeps its job.
     _hf_warning: >-
       no snapshot was stored, because none of this run's hosts is the leader. Unseal the cluster if necessary,
       and run the playbook holdfast.raft.snapshot_schedule without --limit

@@ -30,6 +30,7 @@ class StateBefore(t.TypedDict):
     """The wanted hosts by the status of their servers before a run's first change."""
 
     leaders: list[str]  # the servers that lead; several of them mean a split cluster
+    has_retired_leader: bool  # A server leads that is about to leave the cluster.
     sealed: list[str]  # the initialized servers that wait for their keys
     unsealed: list[str]  # the unsealed servers, even if they know no leader
     serving: list[str]  # the unsealed servers that can serve clients

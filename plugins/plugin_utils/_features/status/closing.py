@@ -44,6 +44,7 @@ def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> Plan:
         "run_hosts": play_hosts or list(inputs.play_hosts),  # --limit may name only a host that leaves.
         "before": {
             "leaders": [host for host, node in wanted.items() if node.is_leader],
+            "has_retired_leader": any(node.is_leader for host, node in nodes.items() if host not in wanted),
             "sealed": [host for host, node in wanted.items() if node.initialized and node.sealed],
             "unsealed": [host for host, node in wanted.items() if not node.sealed],
             "serving": [host for host, node in wanted.items() if not _status_error(host, node)],
