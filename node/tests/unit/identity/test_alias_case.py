@@ -68,9 +68,30 @@ async def test_another_spelling_gets_no_entity(site: Site, caplog: pytest.LogCap
     assert not await site.post("identity/lookup/entity", alias_name="Main", alias_mount_accessor=site.accessor)
 
 
-async def test_another_spelling_joins_no_group(site: Site) -> None:
+@pytest.mark.parametrize("subject", ["ann", "newcomer"])
+async def test_another_spelling_of_a_group_is_refused_and_changes_nothing(site: Site, subject: str) -> None:
     assert await site.policies("ann", "admins") == ["admin"]
-    assert await site.policies("ann", "Admins") == []
+    before = await site.node.stored()
+    assert await site.policies(subject, "unknown", "Admins") == 403
+    assert await site.node.stored() == before
+
+
+@pytest.mark.parametrize("groups", [("Admins", "admins"), ("admins", "ADMINS")])
+async def test_another_spelling_beside_the_stored_one_is_another_group(
+    site: Site, groups: tuple[str, str], caplog: pytest.LogCaptureFixture
+) -> None:
+    assert await site.policies("ann", *groups) == ["admin"]
+    assert not caplog.records
+
+
+async def test_one_refusal_logs_every_other_spelling(site: Site, caplog: pytest.LogCaptureFixture) -> None:
+    assert await site.policies("Main", "Admins") == 403
+    records = [record for record in caplog.records if record.name == "holdfast.auth"]
+    logged = [vars(record)["fields"] for record in records]
+    assert [(line["name"], line["stored_name"]) for line in logged] == [("Main", "main"), ("Admins", "admins")]
+    assert all("-case-sensitive-alias=false" in record.message for record in records)
+    await site.post(f"identity/group-alias/id/{logged[1]['alias_id']}", name="Admins")
+    assert await site.policies("ann", "Admins") == ["admin"]
 
 
 async def test_a_mount_can_ignore_case_until_it_is_tuned_back(site: Site) -> None:
@@ -79,7 +100,7 @@ async def test_a_mount_can_ignore_case_until_it_is_tuned_back(site: Site) -> Non
         assert (await site.node.done("GET", "sys/auth/ci/tune"))["data"][SETTING] is is_sensitive
         for _repetition in range(2):  # The second login comes from a cache.
             assert await site.policies("Main") == policies
-        assert await site.policies("ann", "Admins") == ([] if is_sensitive else ["admin"])
+        assert await site.policies("ann", "Admins") == (403 if is_sensitive else ["admin"])
 
 
 async def test_a_second_spelling_does_not_take_the_alias_from_its_entity(site: Site) -> None:

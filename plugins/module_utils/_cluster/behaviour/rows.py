@@ -136,8 +136,8 @@ ALIAS_SETTING = Difference(
 SECOND_SPELLING = Difference(
     ALIAS_SETTING.name,
     ALIAS_SETTING.setting,
-    "a login is refused if its name differs only in case from an alias",
-    "such a login gets an entity of its own",
+    "a login is refused if its name or a group differs only in case from an alias",
+    "such a login gets an entity of its own, or lacks that group",
     outward=Outcome.NONE,
     releases=(OPENBAO,),
 )
