@@ -64,7 +64,7 @@ PROOFS = {
     ),
     rows.REPEATED_ATTRIBUTE: ("repeated attribute",),
     rows.LEASE_PATHS: ("old lease path",),
-    rows.TEMPLATE_VALUES: ("empty value grants", "empty value denies"),
+    rows.TEMPLATE_VALUES: ("empty value grants",),
     rows.TEMPLATE_SLASHES: ("slash value grants",),
     rows.TEMPLATE_WILDCARDS: ("star value grants", "plus value grants"),
     rows.TEMPLATE_ERRORS: tuple(f"{name} value leaves other rules" for name in ("slash", "star", "plus")),

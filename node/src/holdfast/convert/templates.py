@@ -3,7 +3,7 @@
 
 | Value                         | holdfast  | OpenBao                 | Vault                  |
 |-------------------------------|-----------|-------------------------|------------------------|
-| empty                         | no rule   | applies                 | applies                |
+| empty                         | only deny | applies                 | applies                |
 | with /                        | see below | if the policy allows it | applies                |
 | with * or +                   | only deny | if the policy allows it | depends on the version |
 | of a group whose name has a . | applies   | no rule                 | no rule                |
@@ -26,12 +26,12 @@ from holdfast.convert.report import listed
 from holdfast.core.mounts.entry import MountEntry
 from holdfast.core.policy.acl import Rule
 from holdfast.core.policy.store import ALLOWS_SLASHES
+from holdfast.core.policy.templates import names as template_names
 from holdfast.framework.records import Record
 from holdfast.identity.profile import Profile
 
 _SLASHES = "AllowSlashesInIdentityTemplates"
 _WILDCARDS = "AllowWildcardsInIdentityTemplates"
-_TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}", re.DOTALL)
 _CHOSEN_VALUE = re.compile(r"\{\{[^}]*(?:\.name\s*\}|metadata\.)")  # A template whose value is not a generated ID.
 _OWN_ENTITY = "identity/entity/name/{{identity.entity.name}}"  # The default policy lets each entity read this.
 _WILDCARD = re.compile(r"\*$|(^|/)\+(/|$)")
@@ -96,7 +96,7 @@ def _applies(product: Product, policy: Record, rule: Rule, values: list[str | No
         return {True}
     if product is HOLDFAST:
         slash_refused = has_slash and not policy.get(ALLOWS_SLASHES)
-        return {not has_wildcard and not slash_refused}
+        return {"" not in values and not has_wildcard and not slash_refused}
     if product is OPENBAO:
         slash_refused = has_slash and not policy.get(_SLASHES)
         wildcard_refused = has_wildcard and not policy.get(_WILDCARDS)
@@ -114,7 +114,7 @@ def _templated_rules(move: Move) -> list[tuple[str, Rule, list[str]]]:
                 continue
             if rule.path == _OWN_ENTITY and not own_entity_matters:
                 continue
-            templates = _TEMPLATE.findall(rule.path)
+            templates = template_names(rule.path)
             if templates != ["identity.entity.id"]:
                 templated.append((name, rule, templates))
     return templated
@@ -196,7 +196,7 @@ def rules_with_alias_metadata(move: Move, mount: MountEntry, record: Record) -> 
     matching_rules = []
     for name, rules in move.policies.items():
         for rule in rules:
-            if templates.intersection(_TEMPLATE.findall(rule.path)):
+            if templates.intersection(template_names(rule.path)):
                 matching_rules.append((name, rule))
     return matching_rules
 

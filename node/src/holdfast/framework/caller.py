@@ -25,10 +25,10 @@ class Caller:
     def expanded(self, text: str, refused: str = "") -> str | None:
         """Return `text` with its identity templates filled in, or None if one has no usable value.
 
-        A value with any of the characters in `refused` is unusable.
+        A value is unusable if it is empty, or has any of the characters in `refused`.
         """
         names = TEMPLATE.findall(text)
         found = self.values(names) if names and self.values else {}
-        if any(name not in found or set(refused) & set(found[name]) for name in names):
+        if any(not found.get(name) or set(refused) & set(found[name]) for name in names):
             return None
         return TEMPLATE.sub(lambda match: found[match[1]], text)

@@ -34,13 +34,13 @@ class Profile:
         return len(self.groups) + len(self.policies)
 
     def values(self, templates: Collection[str]) -> dict[str, str]:
-        """Return the values of these identity templates, such as "identity.entity.name". Empty ones are left out."""
+        """Return the values of these identity templates, such as "identity.entity.name". They may be empty."""
         needs_groups = any(name.startswith("identity.groups.") for name in templates)
         groups = self.groups if needs_groups else ()
         values = {}
         for place, value in self._values(groups):
             template = f"identity.{place}"
-            if value and template in templates:
+            if template in templates:
                 values[template] = value
         return values
 

@@ -147,6 +147,28 @@ async def test_a_templated_deny_counts_even_if_its_value_has_a_slash(site: Site,
     assert (await site.reads(token), await site.reads(other)) == (left, EVERYTHING)
 
 
+@pytest.mark.parametrize(
+    ("path", "left"), [("kv/%s*", []), ("kv/%sbob/a", ANN), ("kv/+/%sa", EVERYTHING[2:]), ("kv/%s/*", EVERYTHING)]
+)
+async def test_a_templated_deny_counts_if_its_value_is_empty(site: Site, path: str, left: list[str]) -> None:
+    denied = path % "{{identity.entity.metadata.closed}}"
+    await site.policy("own", READ_ALL + f'\npath "{denied}" {{ capabilities = ["deny"] }}')
+    (token, _), (other, _) = await site.user("ann", metadata={"closed": ""}), await site.user("bob")
+    assert (await site.reads(token), await site.reads(other)) == (left, EVERYTHING)
+
+
+async def test_an_empty_value_is_no_name_in_a_role(site: Site) -> None:
+    await site.policy("own", 'path "pki/issue/own" { capabilities = ["update"] }')
+    await site.post("sys/mounts/pki", type="pki")
+    await site.post("pki/root/generate/internal", common_name="ca", key_type="ec", ttl="1h")
+    domains = {"allowed_domains": "{{identity.entity.metadata.team}}example.com", "allowed_domains_template": True}
+    await site.post("pki/roles/own", key_type="ec", ttl="1m", allow_bare_domains=True, **domains)
+    for user, team, status in (("ann", "web.", 200), ("bob", "", 400)):
+        token, _ = await site.user(user, metadata={"team": team})
+        request = {"common_name": f"{team}example.com"}
+        assert (await site.node.call("POST", "pki/issue/own", request, token))[0] == status
+
+
 @pytest.mark.parametrize("path", ["kv/%s", "kv/%s*", "kv/%s/a", "kv/%s/+", "+/%s/*"])
 async def test_a_value_with_a_slash_or_wildcard_or_no_value_grants_nothing(site: Site, path: str) -> None:
     await site.policy("own", f'path "{path % "{{identity.entity.metadata.home}}"}" {{ capabilities = ["read"] }}')

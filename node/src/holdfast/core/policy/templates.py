@@ -10,17 +10,19 @@ from dataclasses import replace
 from holdfast.core.paths import Paths
 from holdfast.core.policy.acl import Rule
 
-_TEMPLATE = re.compile(r"\{\{\s*(.*?)\s*\}\}", re.DOTALL)
+# Both expressions take linear time, because the parser has refused any path with an unclosed template.
+_TEMPLATE = re.compile(r"\{\{(.*?)\}\}", re.DOTALL)
 _KNOWN = re.compile(
     r"identity\.(entity|groups\.(ids|names)\..+)\.(id|name|metadata\..+)"
-    r"|identity\.entity\.aliases\.auth_[^.]+\.(id|name|(custom_)?metadata\..+)"
+    r"|identity\.entity\.aliases\.auth_[^.]+\.(id|name|(custom_)?metadata\..+)",
+    re.DOTALL,
 )
 _WILDCARD = re.compile(r"[*+]")
 
 
 def names(path: str) -> list[str]:
     """Return the templates in a rule's path."""
-    return _TEMPLATE.findall(path)
+    return [name.strip() for name in _TEMPLATE.findall(path)]
 
 
 def unknown(path: str) -> list[str]:
@@ -31,17 +33,22 @@ def unknown(path: str) -> list[str]:
 def expanded(rule: Rule, values: Mapping[str, str], paths: Paths) -> Rule | None:
     """Return a templated rule for one entity, or None if it does not apply to that entity.
 
-    A value with a wildcard could reach another entity's paths, so it grants nothing. The same holds for a slash, unless
-    the policy allows slashes and it stands between two names. Both still deny.
+    A value that could reach another entity's paths grants nothing, but still denies.
     """
-    if any(name not in values for name in names(rule.path)):
+    used = names(rule.path)
+    if any(name not in values for name in used):
         return None
-    text = "".join(values[name] for name in names(rule.path))
-    slashes = rule.slashes and all("" not in values[name].split("/") for name in names(rule.path))
-    if (_WILDCARD.search(text) or ("/" in text and not slashes)) and rule.permission.capabilities - {"deny"}:
+    grants = rule.permission.capabilities - {"deny"}
+    if grants and not all(_may_grant(values[name], slashes=rule.slashes) for name in used):
         return None
-    path = _TEMPLATE.sub(lambda found: values[found[1]], rule.path)
+    path = _TEMPLATE.sub(lambda found: values[found[1].strip()], rule.path)
     return replace(rule, path=paths.canonical(path, final_slash=rule.prefix), templated=False)
+
+
+def _may_grant(value: str, *, slashes: bool) -> bool:
+    """Return whether a value is one name without a wildcard or, with `slashes`, several with a slash between them."""
+    segments = value.split("/")
+    return all(segments) and (slashes or len(segments) == 1) and not _WILDCARD.search(value)
 
 
 def generalized(rule: Rule) -> Rule:

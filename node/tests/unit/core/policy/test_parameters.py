@@ -6,12 +6,14 @@ from __future__ import annotations
 import asyncio
 import base64
 import json
+import time
 from typing import Any
 
 import pytest
 
 from holdfast.api.table import router
 from holdfast.auth.approle.roles import PARAMETERS
+from holdfast.core.policy import templates
 from holdfast.core.policy.parameters import permits
 from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import ApiError
@@ -254,3 +256,21 @@ async def test_an_update_is_not_starved_by_other_writers(node: Any, monkeypatch:
 async def test_a_mount_path_in_place_of_an_accessor_gets_a_warning(leader: Any, accessor: str, warns: bool) -> None:
     text = 'path "kv/{{identity.entity.aliases.' + accessor + '.name}}" { capabilities = ["read"] }'
     assert (await leader.call("PUT", "sys/policies/acl/own", {"policy": text}))[0] == (200 if warns else 204)
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["a" + " " * 40_000 + "b", "identity.groups.ids.a" + ".metadata." * 20_000 + "\nb"],
+    ids=["spaces", "fields"],
+)
+def test_a_long_template_is_read_in_linear_time(name: str) -> None:
+    path = "kv/{{ " + name + " }}"
+    began = time.process_time()
+    assert templates.names(path) == [name]
+    templates.unknown(path)
+    assert time.process_time() - began < 0.5
+
+
+@pytest.mark.parametrize("name", ["", "a{b", "a}b"])
+def test_an_empty_template_or_one_with_a_brace_is_still_a_template(name: str) -> None:
+    assert templates.unknown("kv/{{" + name + "}}*") == [name]
