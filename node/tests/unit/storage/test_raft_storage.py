@@ -113,6 +113,16 @@ async def test_everything_is_there_after_a_restart(group: Group) -> None:
     assert again.membership.cluster_id() == "cl"
 
 
+@pytest.mark.parametrize("is_sealed_voter", [True, False], ids=["sealed", "non-voter"])
+async def test_a_server_that_cannot_campaign_forgets_a_silent_leader(group: Group, is_sealed_voter: bool) -> None:
+    leader = await group.first()
+    follower = (await group.join("n2", leader, voter=is_sealed_voter)).high_availability
+    follower.set_eligible(not is_sealed_voter)
+    await eventually(follower.leader)
+    await leader.stop()
+    await eventually(lambda: follower.leader() is None)
+
+
 async def test_too_large(group: Group) -> None:
     storage = await group.first(max_entry_size=1000, max_transaction_size=3000)
     await storage.transaction({}, {"a": bytes(1000)})

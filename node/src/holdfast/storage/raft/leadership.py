@@ -40,9 +40,12 @@ class Leadership:
         return self._life.replica.term if self._life.replica is not None else 0
 
     def leader(self) -> Leader | None:
-        """Return the current leader, or None if it is unknown."""
+        """Return the current leader, or None if it is unknown.
+
+        Raft forgets a silent leader only when it campaigns, which a sealed server or a non-voter never does.
+        """
         running = self._life.replica
-        if running is None or running.leader_id is None:
+        if running is None or running.leader_id is None or running.leader_silent:
             return None
         leader_id = running.leader_id
         if leader_id == self.node_id:
