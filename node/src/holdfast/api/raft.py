@@ -127,7 +127,8 @@ async def _state(core: HoldfastCore, _: Request) -> Response | None:
             "last_index": server.last_index,
             "last_term": server.last_term,
             "name": server.node_id,
-            "node_status": "alive" if server.alive else "failed",
+            # A server seals itself when it stops. Only one that is still connected waits for its keys.
+            "node_status": "alive" if server.alive and (server.connected or not server.sealed) else "failed",
             "node_type": server.node_type,
             "sealed": server.sealed,
             "stable_since": datetime.fromtimestamp(server.stable_since, UTC).isoformat().replace("+00:00", "Z"),

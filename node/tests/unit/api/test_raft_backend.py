@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -76,6 +77,17 @@ async def test_autopilot_state_has_the_recorded_shape(three: Any) -> None:
 async def test_autopilot_has_no_state_yet(leader: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader.cluster, "autopilot_state", lambda: None)
     assert await leader.call("GET", RAFT + "autopilot/state") == (404, {"errors": []})
+
+
+@pytest.mark.parametrize(("connected", "status"), [(True, "alive"), (False, "failed")])
+async def test_a_server_that_has_just_stopped_is_not_alive(
+    leader: Any, monkeypatch: pytest.MonkeyPatch, connected: bool, status: str
+) -> None:
+    """A server seals itself when it stops, so its last response makes it look like one that waits for its keys."""
+    state = leader.cluster.autopilot_state()
+    server = replace(state.servers[0], sealed=True, connected=connected)
+    monkeypatch.setattr(leader.cluster, "autopilot_state", lambda: replace(state, servers=(server,)))
+    assert (await leader.done("GET", RAFT + "autopilot/state"))["data"]["servers"]["raft1"]["node_status"] == status
 
 
 async def test_autopilot_configuration(leader: Any) -> None:
