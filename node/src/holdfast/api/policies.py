@@ -115,7 +115,8 @@ async def _capabilities_response(core: HoldfastCore, acl: Acl | None, data: dict
     with TimeSlicer() as rest:
         for path in paths:
             await rest()
-            rules, judged = normalize_for_acl(acl, path, *core.unsealed().mounts.locate(path)[:2])
+            mount, mount_route, _ = core.unsealed().mounts.locate(core.paths.canonical(path))
+            rules, judged = normalize_for_acl(acl, core.paths.canonical(path, final_slash=True), mount, mount_route)
             answer[path] = rules.capabilities(judged)
     if len(paths) == 1:
         answer["capabilities"] = answer[paths[0]]

@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import asyncio
 import base64
+import json
 from typing import Any
 
 import pytest
@@ -212,6 +213,45 @@ async def test_capabilities(dev: Any) -> None:
     assert body["data"] == {"secret/x": ["list", "read"], "other": ["deny"]}
     assert (await dev.call("POST", "sys/capabilities", {"token": "s.no", "path": "x"}))[0] == 400
     assert (await dev.call("POST", "sys/capabilities-self", {}))[0] == 400
+
+
+@pytest.mark.parametrize(
+    ("rules", "path", "capabilities", "status"),
+    [
+        ({"secret/data/a": ["read"]}, "secret/data/a/", ["deny"], 403),
+        ({"secret/metadata/a": ["list", "read", "update"]}, "secret/metadata/a/", ["list"], 403),
+        ({"secret/*": ["list", "read"]}, "secret/metadata/a/", ["list", "read"], 404),
+        ({"sys/mounts/*": ["read"]}, "sys/mounts/", ["deny"], 403),
+        ({"sys/mounts": ["read"]}, "sys/mounts/", ["read"], 200),
+        ({"auth/*": ["read"], "auth/token/roles/a": ["deny"]}, "auth/token/roles/a/", ["deny"], 403),
+        ({"auth/*": ["read"], "auth/approle/role/a": ["deny"]}, "auth/approle/role/A/", ["deny"], 403),
+        ({"auth/*": ["read"], "auth/approle/role/a": ["deny"]}, "/auth//approle/role/A", ["deny"], 403),
+    ],
+)
+async def test_capabilities_agree_with_a_read_of_a_path_with_further_slashes(
+    dev: Any, rules: dict[str, list[str]], path: str, capabilities: list[str], status: int
+) -> None:
+    await dev.done("POST", "sys/auth/approle", {"type": "approle"})
+    policy = {"path": {pattern: {"capabilities": granted} for pattern, granted in rules.items()}}
+    token = await limited(dev, json.dumps(policy))
+    _, body = await dev.call("POST", "sys/capabilities-self", {"path": path}, token)
+    assert (body["capabilities"], (await dev.call("GET", path, token=token))[0]) == (capabilities, status)
+
+
+@pytest.mark.parametrize(
+    ("path", "statuses"),
+    [
+        ("secret/data/a", (400, 200)),
+        ("secret/metadata/a", (400, 200)),
+        ("cubbyhole/a", (400, 200)),
+        ("identity/entity/name/a", (400, 200)),
+        ("identity/group/name/a", (400, 200)),
+        ("auth/token/roles/a", (204, 404)),
+    ],
+)
+async def test_a_deletion_with_a_final_slash_deletes_or_is_refused(dev: Any, path: str, statuses: Any) -> None:
+    await dev.done("POST", path, {"data": {"k": "v"}, "max_versions": 2})
+    assert ((await dev.call("DELETE", path + "/"))[0], (await dev.call("GET", path))[0]) == statuses
 
 
 async def test_ui_mounts_respect_permissions(dev: Any) -> None:

@@ -278,6 +278,7 @@ async def test_patch_requires_the_merge_patch_content_type(running: Any, connect
         ("LIST", "/v1/sys/health", 405),
         ("LIST", "/v1/sys/storage/raft/snapshot", 404),
         ("POST", "/v1/secret/a/", 400),
+        ("DELETE", "/v1/secret/a/", 400),
         ("GET", "/v1/a%00b", 400),
         ("GET", "/v1/a%ffb", 400),
         ("GET", "/v1/a?list=maybe", 400),

@@ -404,6 +404,8 @@ class Pipeline:
             return path if path.endswith("/") else path + "/"
         if request.operation in _WRITES and path.endswith("/"):
             raise ApiError(400, "cannot write to a path ending in '/'")
+        if request.operation is Operation.DELETE and path.endswith("/"):
+            raise ApiError(400, "cannot delete a path ending in '/'; name one secret or object, without the slash")
         return path
 
     async def _look_up_token(self, state: UnsealedState, request: Request) -> Client | None:

@@ -21,6 +21,7 @@ from holdfast.logical.path_spec import Parameter
 from holdfast.logical.response import Operation
 
 _LISTS = (Operation.LIST, Operation.SCAN)
+_LIST_CAPABILITIES = frozenset({"list", "scan", "sudo"})
 _WITH_DATA = (Operation.READ, Operation.UPDATE, Operation.PATCH)
 
 N = TypeVar("N", int, float)
@@ -271,11 +272,18 @@ class Acl:
         return permission is not None and "sudo" in permission.capabilities
 
     def capabilities(self, path: str) -> list[str]:
-        """Return the sorted capabilities on `path` for sys/capabilities: ["root"], ["deny"] or those granted."""
+        """Return the sorted capabilities on `path` for sys/capabilities: ["root"], ["deny"] or those granted.
+
+        With a final slash, a list request may match another rule than other requests. That one grants them nothing.
+        """
         if self.root:
             return ["root"]
-        permission = self.find(self._paths.canonical(path, final_slash=True), listing=True)
-        return sorted(permission.capabilities) if permission and permission.capabilities else ["deny"]
+        for_lists = self.find(self._paths.canonical(path, final_slash=True), listing=True)
+        if for_lists is None:
+            return ["deny"]
+        for_others = self.find(self._paths.canonical(path))
+        usable = _LIST_CAPABILITIES.union(for_others.capabilities if for_others else ())
+        return sorted(for_lists.capabilities & usable) or ["deny"]
 
     def touches(self, mount: str) -> bool:
         """Return whether any rule grants a capability at or below `mount`, which ends in "/"."""
