@@ -536,7 +536,10 @@ class Pipeline:
 
 
 def _help(request: Request, route: Route) -> Response:
-    """Return a path's help. It also lists the operations that need sudo, and those that no policy decides about."""
+    """Return a path's help.
+
+    It also lists the capabilities that the path uses, the operations that need sudo, and those that need no policy.
+    """
     mount, mount_route = request.mount, request.mount_route
     text = route.help() if mount is None or mount_route is None else mount_route.help(mount.entry.prefix)
     row = mount_route or route
@@ -547,10 +550,25 @@ def _help(request: Request, route: Route) -> Response:
     body = {
         "help": text,
         "see_also": None,
+        "capabilities": _used_capabilities(request, route),
         "needs_sudo": sorted(operation.value for operation in row.handlers if operation in row.sudo),
         "needs_no_policy": sorted(operation.value for operation in row.handlers if is_open),
     }
     return Response(body, bare=True)
+
+
+def _used_capabilities(request: Request, route: Route) -> list[str]:
+    """Return the capabilities, apart from sudo, for which there is a request to this path."""
+    mount_route = request.mount_route
+    if route.mounted and mount_route is None:
+        return []
+    operations = (mount_route or route).handlers.keys() - {Operation.HEADER, Operation.HELP}
+    if request.path.endswith("/"):
+        operations &= set(_LISTS)
+    capabilities = [operation.value for operation in operations]
+    if Operation.UPDATE in operations and mount_route is not None and mount_route.exists is not None:
+        capabilities.append("create")
+    return sorted(capabilities)
 
 
 def status_of(response: Response | None, request: Request) -> int:

@@ -268,6 +268,22 @@ async def test_help_lists_the_operations_that_need_sudo_or_no_policy(dev: Any) -
         assert (response.data["needs_sudo"], response.data["needs_no_policy"]) == expected, path
 
 
+async def test_help_lists_the_capabilities_that_a_path_uses(dev: Any) -> None:
+    for path, expected in {
+        "auth/token/create": ["update"],
+        "sys/policies/acl/any/": ["delete", "list", "read", "update"],
+        "sys/health": ["read"],
+        "secret/data/a": ["create", "delete", "patch", "read", "update"],
+        "secret/data/a/": [],
+        "secret/metadata/a/": ["list", "scan"],
+        "secret/unknown": [],
+        "sys/unknown": [],
+        "nowhere/a": [],
+    }.items():
+        response = await dev.pipeline.run(Request(Operation.HELP, path, {}, dev.token))
+        assert response.data["capabilities"] == expected, path
+
+
 async def test_one_route_makes_an_endpoint(dev: Any) -> None:
     """A new endpoint needs only a handler and a route. Limits, token and ACL checks, sudo and help follow."""
 
