@@ -36,7 +36,6 @@ ALREADY_BOOTSTRAPPED = "cluster already has state"  # O2.6.2 V2.0.1 H0.8.0
 MUST_JOIN = "form a cluster; join it"  # H0.8.0
 
 # Seals and keys
-IS_SEALED = "sealed"  # O2.6.2 V2.0.1 H0.8.0
 # An unsealed OpenBao also returns this for its seal status if its keys do not open its data.
 CANNOT_DECRYPT = "message authentication failed"  # O2.6.2 V2.0.1 H0.8.0
 WRONG_UNSEAL_KEY = (CANNOT_DECRYPT, "invalid key", "combined key", "decrypting challenge")  # O2.6.2 V2.0.1 H0.8.0

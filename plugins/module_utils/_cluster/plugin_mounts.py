@@ -13,10 +13,10 @@ from __future__ import annotations
 import typing as t
 
 from .._base import kv
-from .._base.errors import Forbidden, NotFound, Sealed
+from .._base.errors import Forbidden, NotFound
 from .._base.products import version_numbers
 from .._base.text import shortened
-from . import plugin_catalog
+from . import namespaces, plugin_catalog
 from .plugin_catalog import Json
 
 LATEST = "latest"
@@ -78,9 +78,11 @@ class PluginMounts:
         self._put = put
         self._versions = versions
         self.denied: list[str] = []
-        self.sealed: list[str] = []
         self.catalog: list[Json] = list(self._read(plugin_catalog.PATH).get("detailed") or ())
-        self.mounts = list(self._in_namespace(""))
+        tree = namespaces.walk(lambda folder: get(namespaces.list_request(folder)).get("keys") or ())
+        self.mounts = [mount for namespace in tree.serving for mount in self._in_namespace(namespace)]
+        self.denied += [f"{namespace}sys/namespaces" for namespace in tree.denied]
+        self.sealed = tree.sealed
 
     def _in_namespace(self, namespace: str) -> t.Iterator[Mount]:
         has_databases = any(kind == "database" for kind, _name in self._versions)
@@ -93,12 +95,6 @@ class PluginMounts:
                     connection = self._read(f"{namespace}{path}config/{key}")
                     name = connection.get("plugin_name", "")
                     yield from self._mount(namespace, f"{path}config/{key}", "database", name, connection)
-        for child in self._keys(f"{namespace}sys/namespaces"):
-            try:
-                yield from self._in_namespace(namespace + child)
-            except Sealed:
-                self._read(f"{namespace}sys/mounts")  # This fails if more than the child is sealed.
-                self.sealed.append(namespace + child)
 
     def _mount(self, namespace: str, path: str, kind: str, name: str, entry: Json) -> t.Iterator[Mount]:
         if wanted := self._versions.get((kind, name)):

@@ -13,8 +13,8 @@ import json
 import re
 import typing as t
 
-from ..._base import server_texts
 from ..._http.bulk.reader import is_transient
+from .. import namespaces
 from .affected import kind_of
 from .source import Json, Source, Unreadable
 
@@ -46,23 +46,26 @@ _WILDCARD = re.compile(r"[*+]|\{\{")
 
 def policy_rules(reader: Source) -> str:
     """Return the rules in HCL. What the token may not see gets none."""
+    tree = namespaces.walk(reader.keys, skips=lambda path: bool(_WILDCARD.search(path)))
+    rules: dict[str, t.Sequence[str]] = {}
+    for namespace in tree.paths:
+        rules.update({namespace + path: capabilities for path, capabilities in IN_NAMESPACE.items()})
+    for namespace in tree.serving:
+        rules.update(_rules_for_mounts(reader, namespace, tree.paths))
     blocks = []
-    for path, capabilities in sorted(_rules(reader, "").items()):
+    for path, capabilities in sorted(rules.items()):
         label = json.dumps(path, ensure_ascii=False)
         blocks.append(f"\n\npath {label} {{\n  capabilities = {json.dumps(capabilities)}\n}}")
     return "".join(blocks)
 
 
-def _rules(reader: Source, namespace: str) -> dict[str, t.Sequence[str]]:
-    """Return the capabilities by path, for a namespace and those below it."""
+def _rules_for_mounts(reader: Source, namespace: str, all_namespaces: t.Sequence[str]) -> dict[str, t.Sequence[str]]:
+    """Return the capabilities by path, for the mounts of one namespace."""
     rules: dict[str, t.Sequence[str]] = {}
-    if namespace:
-        rules.update({namespace + path: capabilities for path, capabilities in IN_NAMESPACE.items()})
     mounts = dict(_visible(reader, f"{namespace}sys/mounts"))
-    children = _visible(reader, f"{namespace}sys/namespaces/", "?list=true").get("keys") or []
     kinds = {}
     if mounts and not namespace:
-        used_folders = {path.partition("/")[0] + "/" for path in (*mounts, *children)}
+        used_folders = {path.partition("/")[0] + "/" for path in (*mounts, *all_namespaces)}
         kinds = {path: kind for path, kind in USUAL_MOUNTS.items() if path not in used_folders}
     for path, mount in _visible(reader, f"{namespace}sys/auth").items():
         mounts[f"auth/{path}"] = mount
@@ -71,17 +74,14 @@ def _rules(reader: Source, namespace: str) -> dict[str, t.Sequence[str]]:
         if not _WILDCARD.search(path):
             for pattern, capabilities in BY_KIND.get(kind, {}).items():
                 rules[pattern.format(namespace=namespace, mount=path)] = capabilities
-    for child in children:
-        if not _WILDCARD.search(child):
-            rules.update(_rules(reader, namespace + child))
     return rules
 
 
-def _visible(reader: Source, path: str, query: str = "") -> Json:
-    """Return the data at `path`, or {} if it is denied, unknown to the product, or in a sealed namespace."""
+def _visible(reader: Source, path: str) -> Json:
+    """Return the data at `path`, or {} if it is denied, or unknown to the product."""
     try:
-        return reader.get(path, query)
+        return reader.get(path)
     except Unreadable as exc:
-        if is_transient(exc) and not exc.says(server_texts.IS_SEALED):
+        if is_transient(exc):
             raise
         return {}

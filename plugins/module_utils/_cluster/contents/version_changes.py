@@ -8,16 +8,15 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._base import server_texts
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import is_transient
+from .. import namespaces
 from ..behaviour import rows
 from ..behaviour.model import Difference, Outcome, Server, beyond_table
 from .affected import POLICY_ROWS, SIZE_LIMITS, TEMPLATE_ROWS, AffectedObjects, listed
 from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
 
 MANUAL = "docs/reference/checks.md#the-check-of-differences"
-NAMESPACES = "sys/namespaces/"
 Report = t.Callable[[Unreadable, t.Sequence[Difference]], None]  # It gets an error, and the rows that this hides.
 # The advice for each difference between two versions of one product, by the name of its row.
 REMEDIES = {
@@ -100,7 +99,7 @@ def examine(reader: Source, version: str) -> Findings:
     if not differing:
         return findings
     search = _Search(reader, target)
-    search.examine_namespace("")
+    search.examine_namespaces()
     findings.obstacles.extend(Obstacle(refusal) for refusal in search.refusals)
     for row in differing:
         paths = search.affected.get(row, set())
@@ -202,18 +201,23 @@ class _Search:
         self.unreadable: set[str] = set()
         self.hidden_rows: set[Difference] = set()  # the rows for which those objects would have been examined
 
-    def examine_namespace(self, prefix: str) -> None:
-        """Examine a namespace and those below it."""
+    def examine_namespaces(self) -> None:
+        """Examine every namespace, and name those that cannot be read."""
+        tree = namespaces.walk(self._reader.keys)
+        for prefix in tree.serving:
+            self._examine_namespace(prefix)
+        for error in tree.denied.values():
+            self._note_unreadable(t.cast(Unreadable, error))
+        for prefix in tree.sealed:
+            self.unreadable.add(f"{prefix} is sealed")
+            self.hidden_rows.update(rows.TABLE)
+
+    def _examine_namespace(self, prefix: str) -> None:
         reader = _Namespace(self._reader, prefix)
         mounts = {}
         try:
             mounts = mounts_of(reader)
         except Unreadable as exc:
-            if prefix and exc.says(server_texts.IS_SEALED):
-                self._reader.keys(NAMESPACES)  # This fails if more than the namespace is sealed.
-                self.unreadable.add(f"{prefix} is sealed")
-                self.hidden_rows.update(rows.TABLE)
-                return
             self._note_unreadable(exc)
         objects = _Objects(reader, self._target, mounts, self._note_unreadable)
         objects.examine_policies()
@@ -224,16 +228,6 @@ class _Search:
         self.undecided.update(prefix + path for path in objects.undecided)
         place = f"In the namespace {prefix}, " if prefix else ""
         self.refusals += [place + refusal for refusal in objects.refusals]
-        for child in self._children(reader):
-            self.examine_namespace(prefix + child)
-
-    def _children(self, reader: Source) -> list[str]:
-        try:
-            return reader.keys(NAMESPACES)
-        except Unreadable as exc:
-            if exc.status != 404:  # Not every product has namespaces.
-                self._note_unreadable(exc)
-            return []
 
     def _note_unreadable(self, error: Unreadable, candidates: t.Sequence[Difference] = rows.TABLE) -> None:
         if is_transient(error):

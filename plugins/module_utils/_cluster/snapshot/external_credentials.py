@@ -10,11 +10,12 @@ import contextlib
 import re
 import typing as t
 
-from ..._base.errors import RaftError
+from ..._base import kv
+from ..._base.errors import Forbidden, RaftError
 from ..._base.products import HOLDFAST
 from ..._base.text import shortened
 from ..._http.client import Client
-from .. import plugin_catalog
+from .. import namespaces, plugin_catalog
 from .losses import MAX_NAMES, KeyRecords, MountTable
 
 # The warning names every other type, including unknown plugins. "" is a mount of the server's core.
@@ -73,16 +74,18 @@ def describe(mounts: MountTable, has_unknown: bool) -> str:
     return ""
 
 
-def _listed_mounts(leader: Client, namespace: str = "") -> MountTable:
-    """Return the mounts of a namespace, and of those below it that the token may read."""
+def _listed_mounts(leader: Client) -> MountTable:
+    """Return the mounts of the root, and of each namespace that the token may read."""
+    tree = namespaces.walk(lambda folder: leader.get(namespaces.list_request(folder)).data.get("keys") or ())
     mounts: MountTable = {}
-    for path, mount in leader.get(f"{namespace}sys/mounts").data.items():
-        if path.endswith("/"):
-            mounts[mount.get("uuid") or namespace + path] = {**mount, "path": namespace + path}
-    children: t.Sequence[str] = ()
-    with contextlib.suppress(RaftError):
-        children = leader.get(f"{namespace}sys/namespaces?list=true").data.get("keys") or ()
-    for child in children:
-        with contextlib.suppress(RaftError):
-            mounts.update(_listed_mounts(leader, namespace + child))
+    for namespace in tree.serving:
+        try:
+            table = leader.get(f"{kv.quoted(namespace)}sys/mounts").data
+        except Forbidden:
+            if not namespace:
+                raise
+            continue  # The states show that it has unknown mounts.
+        for path, mount in table.items():
+            if path.endswith("/"):
+                mounts[mount.get("uuid") or namespace + path] = {**mount, "path": namespace + path}
     return mounts

@@ -14,7 +14,7 @@ import time
 import typing as t
 
 from ..._base import kv
-from ..._base.errors import RaftError, Sealed
+from ..._base.errors import RaftError
 from ..._base.text import shortened
 from ..._cluster.backup import record
 from ..._host.sandbox.browser import Browser
@@ -99,7 +99,10 @@ class Reader:
         """Return the contents. Raise RaftError if anything cannot be read, or if a key cannot be used."""
         with contextlib.closing(self._browser):
             self._browser.lift_rate_limits()
-            self._namespace("")
+            tree = self._browser.namespaces()
+            self._contents.sealed = tree.sealed
+            for prefix in tree.serving:
+                self._namespace(prefix)
         return dataclasses.replace(self._contents, keys=self._trial.used, proofs=self._trial.proofs)
 
     def _namespace(self, prefix: str) -> None:
@@ -118,14 +121,6 @@ class Reader:
                 self._engine(prefix + path, versioned=kv.version(mount) == 2)
             else:
                 self._trial.run(prefix + path, mount["type"])
-        for child in self._browser.keys(f"{prefix}sys/namespaces/"):
-            try:
-                self._browser.get(f"{prefix}{child}sys/mounts")
-            except Sealed:
-                self._browser.get(f"{prefix}sys/mounts")  # This fails if more than the child is sealed.
-                self._contents.sealed.append(prefix + child)
-            else:
-                self._namespace(prefix + child)
 
     def _engine(self, mount: str, versioned: bool) -> None:
         read = self._versioned_secret if versioned else self._plain_secret

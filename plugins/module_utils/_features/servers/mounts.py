@@ -6,11 +6,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import typing as t
 
 from ..._base import kv, server_texts
-from ..._base.errors import ApiError, Forbidden, NotFound, Sealed
-from ..._cluster import plugin_catalog
+from ..._base.errors import ApiError, Forbidden, NotFound
+from ..._cluster import namespaces, plugin_catalog
 from ..._cluster.plugin_catalog import Json
 
 ListCheck = t.Callable[[str, t.Sized], None]
@@ -51,8 +52,13 @@ class MountSurvey:
 
     def take(self) -> None:
         """Read the mounts."""
-        self._catalog = self._read_optional(plugin_catalog.PATH)
-        self._namespace("")
+        with contextlib.suppress(NotFound):  # The product has no plugins.
+            self._catalog = self._read(plugin_catalog.PATH)
+        tree = namespaces.walk(lambda folder: self._list(folder.rstrip("/")))
+        for prefix in tree.serving:
+            self._namespace(prefix)
+        self.unchecked += [f"{prefix}sys/namespaces (permission denied)" for prefix in tree.denied]
+        self.unchecked += [f"{prefix} (sealed)" for prefix in tree.sealed]
 
     def _namespace(self, prefix: str) -> None:
         for path, mount in self._read(f"{prefix}sys/mounts").items():
@@ -61,12 +67,6 @@ class MountSurvey:
             self._mount(f"{prefix}auth/{path}", "auth", mount)
             if mount["type"] in EXTERNAL_NAMES and "case_sensitive_alias" not in (mount.get("config") or {}):
                 self.caseless.append(f"{prefix}auth/{path}")
-        for child in self._keys(f"{prefix}sys/namespaces"):
-            try:
-                self._namespace(prefix + child)
-            except Sealed:
-                self._read(f"{prefix}sys/mounts")  # This fails if more than the child is sealed.
-                self.unchecked.append(f"{prefix}{child} (sealed)")
 
     def _mount(self, path: str, kind: str, mount: Json) -> None:
         name = plugin_catalog.plugin_name(mount)
@@ -98,20 +98,23 @@ class MountSurvey:
         return False
 
     def _keys(self, path: str) -> list[str]:
-        names = list(self._read_optional(path, "?list=true").get("keys") or ())
+        try:
+            return self._list(path)
+        except Forbidden:
+            self.unchecked.append(f"{path} (permission denied)")
+            return []
+
+    def _list(self, path: str) -> list[str]:
+        names = []
+        with contextlib.suppress(NotFound):  # The list is empty, or the product lacks the feature.
+            names = list(self._get(f"{kv.quoted(path)}?list=true").get("keys") or ())
         if self._check_list:
             self._check_list(path, names)
         return names
 
-    def _read_optional(self, path: str, query: str = "") -> Json:
+    def _read(self, path: str) -> Json:
         try:
-            return self._read(path, query)
-        except NotFound:  # The list is empty, or the product lacks the feature.
-            return {}
-
-    def _read(self, path: str, query: str = "") -> Json:
-        try:
-            return self._get(kv.quoted(path) + query)
+            return self._get(kv.quoted(path))
         except Forbidden:
             self.unchecked.append(f"{path} (permission denied)")
             return {}

@@ -16,8 +16,8 @@ import time
 import typing as t
 
 from ..._base import kv, server_texts
-from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, Sealed, Unreachable
-from ..._cluster import plugin_catalog
+from ..._base.errors import ApiError, Forbidden, NotFound, NotPossible, RaftError, Sealed, Unreachable
+from ..._cluster import namespaces, plugin_catalog
 from ..._cluster.lists import IncompleteList, Lists
 from ..._host.probing import RATE_LIMITED, Check, Probes, is_rate_limit
 from ..._http.client import Client
@@ -26,6 +26,7 @@ from .evidence import DeadMount
 TABLES = (("the secrets engines", "sys/mounts", ""), ("the auth methods", "sys/auth", "auth/"))
 PART_OF_THE_SERVER = ("system", "identity", "cubbyhole", "token", "agent_registry")  # with `ns_` in a namespace
 QUOTAS = "sys/quotas/rate-limit"
+SEALED = "the namespace is sealed or locked"
 MAX_PAUSE_S = 1.0
 RATE_LIMIT_WAIT_S = 2.5  # for each mount, whose own quota may last for hours
 # `all` sends a request to every mount, and `tables` only to those of external plugins. `root_tables` is like `tables`,
@@ -105,30 +106,43 @@ class MountProbe:
         if types:
             self.serving[namespace] = serving
 
-    def try_namespaces(self, parent: Client) -> None:
-        """Try the mounts of all namespaces below that of the client."""
-        parent_path = parent.settings.namespace or ""
-        names: list[str] = []
-        is_complete = False
-        if parent_path:
-            attempt = self._probes.attempt(f"the namespaces in {parent_path}", namespace=parent_path)
-        else:
-            attempt = self._probes.attempt("the namespaces", kind="namespace_seal")
-        with attempt:
-            listing = _read(parent, "sys/namespaces?list=true", ok=(200, 404))
-            names = listing.get("keys") or []
-            lacks_namespaces = bool(listing.get("errors"))  # An empty list is a 404 without a message.
-            is_complete = lacks_namespaces or self.is_complete(parent, "sys/namespaces", names)
-        if not is_complete:
+    def try_namespaces(self, leader: Client) -> None:
+        """Try the mounts of all namespaces below the root."""
+        tree = namespaces.walk(lambda folder: self._children(leader, folder[: -len(namespaces.FOLDER)]))
+        self.namespaces = tree.paths
+        if tree.sealed or tree.denied:
             self.has_all_namespaces = False
-        for name in names:
-            self.namespaces.append(parent_path + name)
-            child = in_namespace(parent, parent_path + name)
-            if types := self.read_types(child):
-                self.try_mounts(child, types)
-                self.try_namespaces(child)
-            else:
-                self.has_all_namespaces = False
+        for path in tree.sealed:
+            self._probes.not_checked.append(Check("the mounts", SEALED, of=path))
+        for path in tree.serving[1:]:
+            client = in_namespace(leader, path)
+            self.try_mounts(client, self.read_types(client))
+        for path, error in tree.denied.items():
+            with self._listing(path):
+                raise error
+
+    def _listing(self, namespace: str) -> t.ContextManager[None]:
+        if namespace:
+            return self._probes.attempt(f"the namespaces in {namespace}", namespace=namespace)
+        return self._probes.attempt("the namespaces", kind="namespace_seal")
+
+    def _children(self, leader: Client, namespace: str) -> list[str]:
+        """List the namespaces in one. An error that the walk has no rule for is recorded, and hides only those."""
+        client = in_namespace(leader, namespace)
+        try:
+            listing = client.get("sys/namespaces?list=true", ok=(200, 404)).data
+        except (Forbidden, Sealed):
+            raise
+        except RaftError:
+            self.has_all_namespaces = False
+            with self._listing(namespace):
+                raise
+            return []
+        names = list(listing.get("keys") or ())
+        lacks_namespaces = bool(listing.get("errors"))  # An empty list is a 404 without a message.
+        if not lacks_namespaces and not self.is_complete(client, "sys/namespaces", names):
+            self.has_all_namespaces = False
+        return names
 
 
 def in_namespace(client: Client, namespace: str) -> Client:
@@ -166,7 +180,7 @@ def _read(client: Client, path: str, ok: t.Sequence[int] = (200,)) -> t.Mapping[
         return {}  # It lacks the feature, as a version of holdfast without auth methods does.
     except Sealed:
         if client.settings.namespace:
-            raise NotPossible("the namespace is sealed or locked") from None
+            raise NotPossible(SEALED) from None
         raise
 
 

@@ -11,6 +11,7 @@ import dataclasses
 from ..._base import kv, server_texts
 from ..._base.errors import ApiError, Forbidden, Sealed
 from ..._base.products import OPENBAO, version_numbers
+from ..._cluster import namespaces
 from ..._cluster.models import Node
 from ..._host.probing import Probes
 from ..._http.client import Client
@@ -27,7 +28,7 @@ def examine(observed: Observation, leader: Node, client: Client, mounts: MountPr
     own_seals = {}
     unread = list(mounts.namespaces)
     for path in mounts.namespaces:
-        parent, _name = _split(path)
+        parent, _name = namespaces.split(path)
         with probes.attempt("the seal", of=path, kind="namespace_seal", namespace=parent):
             is_sealed = _is_sealed(with_short_retries(client), path)
             if is_sealed is not None:
@@ -38,15 +39,9 @@ def examine(observed: Observation, leader: Node, client: Client, mounts: MountPr
     return dataclasses.replace(observed, own_seals=own_seals, has_all_seals=has_all_namespaces and not unread)
 
 
-def _split(path: str) -> tuple[str, str]:
-    """Return the path of a namespace's parent, and its own name."""
-    parent, slash, name = path.rstrip("/").rpartition("/")
-    return parent + slash, name
-
-
 def _is_sealed(leader: Client, path: str) -> bool | None:
     """Return whether a namespace is sealed, or None if it has no seal of its own."""
-    parent, name = _split(path)
+    parent, name = namespaces.split(path)
     try:
         status = in_namespace(leader, parent).get(f"sys/namespaces/{kv.quoted(name)}/seal-status")
     except Forbidden:

@@ -9,15 +9,12 @@ OpenBao shares the key of such a namespace only with standbys that answer reads 
 
 from __future__ import annotations
 
-import shlex
 import typing as t
 
-from ..._base.text import shortened
+from ..._cluster.namespaces import commands, describe
 from .evidence import Evidence
 from .finding import Diagnosis
 
-MAX_NAMES = 20
-MAX_COMMANDS = 3
 ALTERNATIVE = "To keep such namespaces unsealed, set disable_standby_reads to false (docs/operate/load-balancer.md)"
 
 
@@ -26,7 +23,7 @@ def namespace_sealed(evidence: Evidence) -> t.Iterator[Diagnosis]:
     paths = [path for path, is_sealed in evidence.observed.own_seals.items() if is_sealed]
     if not paths:
         return
-    remedy = f"Let the key holders run {unseal_commands(paths)}"
+    remedy = f"Let the key holders run {commands('unseal', paths)}"
     if has_forwarding_standbys(evidence):
         remedy += f". {ALTERNATIVE}"
     yield Diagnosis("", f"sealed, and not serving: {describe(paths)}", remedy)
@@ -49,17 +46,3 @@ def has_forwarding_standbys(evidence: Evidence) -> bool:
     """Return whether a server that could win an election forwards its reads."""
     standbys = [server for server in evidence.servers if server.unsealed and not server.node.is_leader]
     return any(server.may_lead and not server.probe.serves_reads for server in standbys)
-
-
-def unseal_commands(paths: t.Sequence[str]) -> str:
-    """List the commands that take a key of each namespace. A nested one is unsealed in its parent."""
-    commands = []
-    for path in paths:
-        parent, _slash, name = path.rstrip("/").rpartition("/")
-        options = [f"-namespace={parent}"] if parent else []
-        commands.append(f"`{shlex.join(['bao', 'namespace', 'unseal', *options, name])}`")
-    return shortened(commands, MAX_COMMANDS)
-
-
-def describe(paths: t.Sequence[str]) -> str:
-    return f"the namespace{'s' if len(paths) > 1 else ''} {shortened(paths, MAX_NAMES)}"

@@ -15,9 +15,10 @@ from ..._base.address import endpoint, host_of
 from ..._base.products import HOLDFAST
 from ..._base.text import utc_time
 from ..._base.versions import without_packaging
+from ..._cluster import namespaces
 from ..._cluster.backup import record
 from ..._cluster.backup.names import ID_LENGTH, file_safe
-from . import namespaces, remedies
+from . import remedies
 from .certificate_names import names_behind_tunnel
 from .evidence import Evidence, Probe, ServerFacts, Validity
 from .finding import Command, Diagnosis, on_host, playbook

@@ -12,12 +12,11 @@ import json
 import typing as t
 
 from ..._base import kv, server_texts
-from ..._base.errors import ApiError, NotFound
+from ..._base.errors import ApiError
+from ..._cluster import namespaces
 from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import BulkReader
 from ..._http.host_client import Api
-
-OPTIONAL_LISTS = ("sys/namespaces/", "sys/quotas/rate-limit/")  # Not every product has these features.
 
 
 class Browser(BulkReader):
@@ -57,13 +56,12 @@ class Browser(BulkReader):
         prefix = "metadata/" if versioned else ""
         return self.keys(f"{mount}{prefix}{folder}")
 
-    def keys(self, path: str) -> list[str]:
-        try:
-            return super().keys(path)
-        except NotFound:
-            if not path.endswith(OPTIONAL_LISTS):
-                raise
-            return []
+    def namespaces(self) -> namespaces.Tree:
+        """Return all namespaces. A root token may list them all, so a denial is raised."""
+        tree = namespaces.walk(self.keys)
+        for error in tree.denied.values():
+            raise error
+        return tree
 
     def is_broken(self, mount: str) -> bool:
         """Return whether a mount fails to show its help.

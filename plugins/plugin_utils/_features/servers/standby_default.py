@@ -9,7 +9,8 @@ from __future__ import annotations
 from ....module_utils._base.errors import NothingChanged
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Preflight
-from ....module_utils._features.status import namespace_probe, namespaces
+from ....module_utils._cluster import namespaces
+from ....module_utils._features.status import namespace_probe
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.run_inputs import RunInputs
 

@@ -12,9 +12,9 @@ import typing as t
 from ....module_utils._base.errors import RaftError
 from ....module_utils._base.next_steps import NextStep, new_steps, printed
 from ....module_utils._base.waiter import Waiter
+from ....module_utils._cluster import namespaces
 from ....module_utils._cluster.models import Node
 from ....module_utils._cluster.split_brain import rival_leaders
-from ....module_utils._features.status import namespaces
 from ....module_utils._features.status.availability import outage
 from ....module_utils._features.status.evidence import Evidence
 from ....module_utils._features.status.rules import diagnose

@@ -15,6 +15,7 @@ import typing as t
 
 from ....module_utils._base import overrides
 from ....module_utils._base.errors import RaftError
+from ....module_utils._cluster.namespaces import commands, describe
 from ....module_utils._features.status import audit, mounts, namespaces
 from ....module_utils._features.status.evidence import Evidence, ServerFacts
 from ....module_utils._features.status.finding import Finding
@@ -90,8 +91,8 @@ def _warn_of_namespaces(inputs: RunInputs, plan: Plan, evidence: Evidence) -> li
     if paths:
         advice = f". {namespaces.ALTERNATIVE}" if successors else ""
         inputs.warn(
-            f"This run seals {namespaces.describe(paths)}, because the next leader lacks the key. Afterwards, the key "
-            f"holders must run {namespaces.unseal_commands(paths)}{advice}"
+            f"This run seals {describe(paths)}, because the next leader lacks the key. Afterwards, the key "
+            f"holders must run {commands('unseal', paths)}{advice}"
         )
     return paths
 

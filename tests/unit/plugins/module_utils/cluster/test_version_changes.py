@@ -113,7 +113,7 @@ def test_a_denied_path_hides_no_other_finding(path):
 
 
 def test_a_sealed_namespace_is_an_obstacle():
-    responses = {"sys/namespaces/": {"keys": ["a/"]}, "a/sys/mounts": (503, "namespace is sealed")}
+    responses = {"sys/namespaces/": {"keys": ["a/"]}, "a/sys/namespaces/": (503, "namespace is sealed")}
     assert "a/ is sealed" in examine(OPENBAO, responses)[0]
 
 

@@ -272,7 +272,7 @@ def test_a_deleted_version_and_a_sealed_namespace_are_excused():
         "kv/data/a": None,
         **version(PAST),
         "sys/namespaces/": {"keys": ["team/"]},
-        "team/sys/mounts": Sealed("", 503, ""),
+        "team/sys/namespaces/": Sealed("", 503, ""),
     }
     found = Reader(Api(changes)).read()
     assert (found.secrets, found.sealed) == (0, ["team/"])

@@ -74,7 +74,7 @@ def take_survey(changes):
         ({"team/auth/staff/holdfast-check": NotFound("", 404, "", ["backend is nil"])}, PATHS[:2], []),
         ({"team/auth/staff/holdfast-check": ApiError("", 500, "")}, PATHS, []),
         ({"sys/mounts": Forbidden("", 403, "")}, PATHS[2:], ["sys/mounts (permission denied)"]),
-        ({"team/sys/mounts": Sealed("", 503, "")}, PATHS[:2], ["team/ (sealed)"]),
+        ({"team/sys/namespaces": Sealed("", 503, "")}, PATHS[:2], ["team/ (sealed)"]),
     ],
 )
 def test_the_survey_lists_the_mounts_that_must_survive(changes, paths, unchecked):
