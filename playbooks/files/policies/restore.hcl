@@ -31,6 +31,47 @@ path "sys/namespaces/+/seal-status" {
   capabilities = ["read"]
 }
 
+# To seal them before a restore, also up to four levels down. Otherwise they would keep their newer keys in memory.
+path "sys/namespaces/+/seal" {
+  capabilities = ["update"]
+}
+
+path "+/sys/namespaces" {
+  capabilities = ["list"]
+}
+
+path "+/sys/namespaces/+/seal-status" {
+  capabilities = ["read"]
+}
+
+path "+/sys/namespaces/+/seal" {
+  capabilities = ["update"]
+}
+
+path "+/+/sys/namespaces" {
+  capabilities = ["list"]
+}
+
+path "+/+/sys/namespaces/+/seal-status" {
+  capabilities = ["read"]
+}
+
+path "+/+/sys/namespaces/+/seal" {
+  capabilities = ["update"]
+}
+
+path "+/+/+/sys/namespaces" {
+  capabilities = ["list"]
+}
+
+path "+/+/+/sys/namespaces/+/seal-status" {
+  capabilities = ["read"]
+}
+
+path "+/+/+/sys/namespaces/+/seal" {
+  capabilities = ["update"]
+}
+
 path "sys/storage/raft/snapshot" {
   capabilities = ["read", "update"]
 }

@@ -155,6 +155,8 @@ def test_each_policy_is_sufficient_and_minimal(lab: Lab, tmp_path: pathlib.Path,
         needless = needless - {("sys/namespaces", "list")}
         assert SEALS in rights(job)
         optional.add(SEALS)  # The fake has no namespace.
+    if job == "restore":  # tests/servers/test_restored_namespaces.py tries these on OpenBao.
+        optional |= {right for right in rights(job) if right[0].startswith("+/") or right[0].endswith("/seal")}
     if job != "members":
         needless = needless | AUDIT
     if job == "seal":  # Without the membership, the playbook counts the inventory's voters.
@@ -166,7 +168,8 @@ def test_each_read_only_rule_on_a_writable_path_is_reported_and_documented() -> 
     not_writable = {
         *("sys/storage/raft/configuration", "sys/storage/raft/autopilot/state", "sys/storage/raft/snapshot-status"),
         *("sys/ha-status", "sys/metrics", "sys/audit", "sys/mounts", "sys/auth", "sys/plugins/catalog"),
-        *("auth/token/lookup-self", "sys/key-status", "sys/namespaces/+/seal-status"),
+        *("auth/token/lookup-self", "sys/key-status"),
+        *("+/" * depth + SEALS[0] for depth in range(4)),
     }
     manual = (ROOT / "docs/operate/tokens-and-policies.md").read_text()
     for file in (ROOT / "playbooks/files/policies").iterdir():

@@ -126,6 +126,11 @@ class SnapshotContents:
         return LEADER_LOCK in self._names
 
     @property
+    def has_namespaces(self) -> bool:
+        """Return whether OpenBao has a namespace in this state. The start of a snapshot shows that."""
+        return any(name.startswith(b"core/namespaces/") for name in self._names)
+
+    @property
     def versions(self) -> list[str]:
         """Return the versions of OpenBao or Vault that have led the cluster."""
         names = [name for name in self._names if name.startswith(VERSIONS)]

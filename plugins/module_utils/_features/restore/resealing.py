@@ -33,12 +33,12 @@ def wait_until_serving(caller: Caller, restarted: str) -> None:
     standbys.wait_until_serving(cluster_of(caller), restarted, waiter_of(caller))
 
 
-def reseal(caller: Caller, listed: standbys.Standbys | None = None) -> Resealing:
+def reseal(caller: Caller, listed: standbys.Standbys | None = None, includes_forwarding: bool = False) -> Resealing:
     """Seal and unseal the standbys, one at a time. `listed` has those that the restore has found."""
     cluster = cluster_of(caller)
     waiter = waiter_of(caller)
     keys = _read_keys(caller, cluster.leader())
-    obstacles = standbys.find(cluster, keys, waiter, listed)
+    obstacles = standbys.find(cluster, keys, waiter, listed, includes_forwarding)
     if caller.check_mode:
         stale = {name: obstacle for name, obstacle in obstacles.items() if obstacle}
     else:

@@ -68,8 +68,13 @@ def preview_reseal(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) 
 
 def reseal_standbys(inputs: RunInputs, run_module: RunModule, plan: RestorePlan) -> Resealing:
     """Reseal the standbys, once the keys of the restored snapshot are stored."""
-    listed = result_of(inputs, "_hf_restored").get("standby_obstacles")
-    return run_module(functools.partial(reseal, listed=listed), wait_timeout=inputs.wait_timeout, **_key_options(plan))
+    restored = result_of(inputs, "_hf_restored")
+    reseal_listed = functools.partial(
+        reseal,
+        listed=restored.get("standby_obstacles"),
+        includes_forwarding=restored.get("other_namespace_keys", False),
+    )
+    return run_module(reseal_listed, wait_timeout=inputs.wait_timeout, **_key_options(plan))
 
 
 def wait_for_standby(inputs: RunInputs, run_module: RunModule, _plan: RestorePlan) -> ModuleResult:
