@@ -55,9 +55,10 @@ shares:
   description:
     - The result for the unseal keys or, under an automatic seal, the recovery keys.
     - C(status) is V(proven), V(wrong) or V(unproven). C(reason) says why they are unproven.
+    - C(denied) is true if only a trial rekey could prove them, and the token may not begin one.
   returned: success
   type: dict
-  sample: {status: proven, reason: ""}
+  sample: {status: proven, reason: "", denied: false}
 seal_key:
   description: The result for the seal key, in the form of RV(shares). It is proven if either file has the right one.
   returned: success

@@ -22,6 +22,7 @@ class Proof(t.NamedTuple):
 
     status: t.Literal["proven", "wrong", "unproven"]
     reason: str = ""
+    denied: bool = False  # The token may not try them.
 
 
 class Proofs(t.NamedTuple):
@@ -120,6 +121,6 @@ def _by_rekey(attempt: Rekey, shares: t.Sequence[str]) -> Proof:
             return Proof("unproven", "a rekey is in progress")
         return _proof(attempt.takes(shares))
     except Forbidden:
-        return Proof("unproven", "trying them needs a token with the policy holdfast-rekey")
+        return Proof("unproven", "trying them needs a token with the policy holdfast-rekey", denied=True)
     except RaftError as exc:
         return Proof("unproven", str(exc))

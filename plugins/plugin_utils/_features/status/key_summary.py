@@ -112,13 +112,15 @@ class _KeyProof(t.NamedTuple):
     status: str
     reason: str
     is_handed_out: bool = False
+    is_denied: bool = False
 
 
 def _key_proofs(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool = False) -> list[_KeyProof]:
     """Return each kind of key in the result of raft_keys_info."""
     name = "unseal keys" if proofs["seal_type"] == "shamir" else "recovery keys"
     shares = proofs["shares"]
-    keys = [_KeyProof(name, stored.shares, shares["status"], shares["reason"], held_by_others)]
+    is_denied = bool(shares.get("denied"))
+    keys = [_KeyProof(name, stored.shares, shares["status"], shares["reason"], held_by_others, is_denied)]
     if stored.seal_key and proofs["seal_type"] == "static":
         seal_key = proofs["seal_key"]
         keys.append(_KeyProof("seal key", stored.seal_key, seal_key["status"], seal_key["reason"]))
@@ -136,8 +138,13 @@ def unproven(stored: StoredKeys, proofs: t.Mapping[str, t.Any]) -> list[Check]:
     return checks
 
 
-def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool) -> tuple[list[str], str]:
-    """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any."""
+def verdict(
+    stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: bool, keeps_keys: bool = False
+) -> tuple[list[str], str]:
+    """Return the lines about the result of raft_keys_info, and the error with which the run has to fail, if any.
+
+    A run that `keeps_keys` needs no permission to try them.
+    """
     if proofs.get("failed"):
         return [warning_line(f"the stored keys are not proven: {proofs['msg']}")], ""
     lines = []
@@ -145,6 +152,8 @@ def verdict(stored: StoredKeys, proofs: t.Mapping[str, t.Any], held_by_others: b
     for key in _key_proofs(stored, proofs, held_by_others):
         if key.status == "proven":
             lines.append(f"{key.name}: proven against the cluster")
+        elif key.is_denied and keeps_keys:
+            lines.append(f"not checked: the {key.name}: {key.reason}")
         elif key.status == "unproven":
             text = f"{key.name}: not proven ({key.reason})"
             lines.append(text if key.is_handed_out else warning_line(text))

@@ -91,7 +91,7 @@ def _summarize(inputs: RunInputs, run_module: RunModule, plan: StatusPlan, info:
     if writes_shell and not inputs.check_mode:
         shell_file.link_command(inputs.paths.home, _program(inputs, product))
         shell = _shell(inputs, plan, product)
-    keys, key_error = report_keys(inputs, run_module, info)
+    keys, key_error = report_keys(inputs, run_module, info, _keeps_keys(inputs, plan, info))
     if key_error and inputs.playbook.explain_error:
         key_error = inputs.playbook.explain_error(inputs, plan, key_error)
     due = reminders.Reminders([], []) if inputs.playbook.diagnoses else due_reminders(inputs, info)
@@ -370,7 +370,16 @@ def due_reminders(inputs: RunInputs, info: ClusterState, has_new_keys: bool = Fa
     return reminders.find_due(inputs, backups, cluster_id_of(info.nodes), has_new_keys)
 
 
-def report_keys(inputs: RunInputs, run_module: RunModule, info: ClusterState) -> tuple[list[str], str]:
+def _keeps_keys(inputs: RunInputs, plan: Plan, info: ClusterState) -> bool:
+    """Return whether the run is a build that has left the keys of an existing cluster as they were."""
+    if not inputs.playbook.builds or not plan.get("initialized") or inputs.variables.flag("_hf_rebuilt"):
+        return False
+    return not seal_migration.has_ended(inputs, plan, seal_migration.state_of(info.nodes))
+
+
+def report_keys(
+    inputs: RunInputs, run_module: RunModule, info: ClusterState, keeps_keys: bool = False
+) -> tuple[list[str], str]:
     """Return the lines about keys, and the error for wrong ones. Playbooks that can change the keys prove them."""
     stored = stored_keys(inputs)
     lines = []
@@ -383,7 +392,7 @@ def report_keys(inputs: RunInputs, run_module: RunModule, info: ClusterState) ->
     has_leader = any(node.is_leader for node in info.nodes) or info.observed.leader
     if has_leader and inputs.paths.certificates.known:
         proofs = run_module("raft_keys_info", tolerate=True, **seal_key_options(stored))
-    verdict, error = key_summary.verdict(stored, proofs, held_by_others=inputs.leave_sealed)
+    verdict, error = key_summary.verdict(stored, proofs, inputs.leave_sealed, keeps_keys)
     return [*verdict, *lines], error
 
 

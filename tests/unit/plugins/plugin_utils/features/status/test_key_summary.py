@@ -76,6 +76,15 @@ def test_key_verification_results_are_reported(
     assert (line in "".join(lines), bool(lines), fault in found, bool(found)) == (True, bool(line), True, bool(fault))
 
 
+@pytest.mark.parametrize(
+    ("denied", "keeps_keys", "warns"), [(True, True, False), (True, False, True), (False, True, True)]
+)
+def test_only_a_run_that_changes_the_keys_needs_the_permission_to_try_them(denied, keeps_keys, warns) -> None:
+    proofs = {"seal_type": "transit", "shares": {"status": "unproven", "reason": "why", "denied": denied}}
+    (line,), error = verdict(ALL, proofs, held_by_others=False, keeps_keys=keeps_keys)
+    assert (line.startswith("WARNING"), line.startswith("not checked"), error) == (warns, not warns, "")
+
+
 def test_keys_that_the_key_holders_have_are_no_reason_to_warn() -> None:
     unproven = {"status": "unproven", "reason": "why"}
     proofs = {"seal_type": "static", "shares": unproven, "seal_key": unproven}
