@@ -19,6 +19,16 @@ export function parse(text) {
 }
 
 /**
+ * Return true if an object in valid JSON has a name twice. Parsing keeps only its last value.
+ * @param {string} text
+ */
+export function repeatsName(text) {
+  // Outside its strings, JSON has one colon for each name.
+  const names = (/** @type {string} */ json) => json.replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, "").split(":").length;
+  return names(text) > names(JSON.stringify(parse(text)));
+}
+
+/**
  * Return true if two values are the same JSON, in any order of their keys.
  * @param {unknown} one
  * @param {unknown} other

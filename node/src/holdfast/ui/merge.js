@@ -31,18 +31,22 @@ export function withKeys(target, source, keys) {
 }
 
 /**
+ * Return the keys whose values differ, or that only one of the two has.
+ * @param {Keys} one
+ * @param {Keys} other
+ */
+export function differences(one, other) {
+  return Object.keys({ ...one, ...other }).filter((key) => !equal(valueOf(one, key), valueOf(other, key)));
+}
+
+/**
  * Apply the user's changes to `theirs`. Also return the keys that both have changed differently.
- *
- * A stored value that is in one of the `bases` is not somebody else's, and a key that differs from one of them is changed.
- * @param {Keys[]} bases The keys that the editor began with, and those of each save that may have arrived.
+ * @param {string[]} changed The keys that the user has changed.
+ * @param {Keys[]} expected What may be stored if nobody else has written. A value in one of these is not somebody else's.
  * @param {Keys} mine
  * @param {Keys} theirs
  */
-export function merge(bases, mine, theirs) {
-  /** @type {(key: string, one: Keys, other: Keys) => boolean} */
-  const same = (key, one, other) => equal(valueOf(one, key), valueOf(other, key));
-  const all = [...bases, mine];
-  const changed = [...new Set(all.flatMap(Object.keys))].filter((key) => bases.some((base) => !same(key, base, mine)));
-  const conflicts = changed.filter((key) => !all.some((own) => same(key, own, theirs)));
+export function merge(changed, expected, mine, theirs) {
+  const conflicts = changed.filter((key) => ![...expected, mine].some((own) => equal(valueOf(own, key), valueOf(theirs, key))));
   return { data: withKeys(theirs, mine, changed), conflicts };
 }

@@ -174,13 +174,13 @@ export function playbook(name) {
 /**
  * Show a key and its value as a row of a list of pairs. The value is not in the page until the user asks for it.
  * @param {string} name
- * @param {unknown} value It is undefined for a key that has been removed.
+ * @param {unknown} value It is undefined for a key that the secret lacks.
  * @param {{note?: string, button?: Node}} [extras]
  */
 export function hiddenValue(name, value, { note, button } = {}) {
   const term = h("dt", {}, visible(name), note && h("small", {}, note));
   if (value === "" || value === undefined) {
-    return h("div", {}, term, h("dd", {}, h("span", { class: "hint" }, value === "" ? "Empty" : "Removed"), button));
+    return h("div", {}, term, h("dd", {}, h("span", { class: "hint" }, value === "" ? "Empty" : "No such key"), button));
   }
   const shown = h("code", { class: "value" });
   /** @type {HTMLButtonElement} */
@@ -199,7 +199,7 @@ export function hiddenValue(name, value, { note, button } = {}) {
  * @param {Record<string, unknown>} data
  */
 export function hiddenValues(data) {
-  const rows = Object.entries(data).map(([name, value]) => hiddenValue(name, value));
+  const rows = Object.entries(data).map(([name, value]) => hiddenValue(name, value, { note: typeof value === "string" ? "" : "JSON" }));
   return rows.length ? h("dl", { class: "card pairs" }, rows) : empty("This secret has no keys.");
 }
 

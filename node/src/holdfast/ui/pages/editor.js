@@ -6,7 +6,7 @@ import { fill, h } from "../dom.js";
 import { Draft } from "../draft.js";
 import { visible } from "../format.js";
 import { Place, refuseToken } from "../kv.js";
-import { valueOf } from "../merge.js";
+import { differences, valueOf } from "../merge.js";
 import { go, guardChanges, href } from "../navigation.js";
 import { VERBATIM, actionButton, announce, clearErrors, field, form, heading, hiddenValue, notice, submit } from "../widgets.js";
 import { breadcrumbs } from "./breadcrumbs.js";
@@ -14,8 +14,17 @@ import { Rows, formOf } from "./key-rows.js";
 
 /** @import {Question} from "../draft.js" */
 /** @import {Stored} from "../kv.js" */
+/** @import {Keys} from "../merge.js" */
 
 const MAY_HAVE_ARRIVED = "This save may have arrived. Save again to be sure that the secret is what this page shows. ";
+
+/**
+ * Return the first sentence of a question.
+ * @param {Question} question
+ */
+function outcome({ isOverwritten }) {
+  return isOverwritten ? "Your save arrived, but what is stored now is not what you sent. " : "Your changes are not saved. ";
+}
 
 /**
  * Return the place of a new secret.
@@ -117,32 +126,51 @@ export async function editPage({ path, query, left }) {
   const askAboutSecret = async (secret, question) => {
     const { found } = question;
     const label = found === undefined || found?.data ? "Replace the whole secret" : "Save mine anyway";
-    const text = h("p", {}, "Your changes are not saved. ", await replacementText(secret, before, found));
+    const text = h("p", {}, outcome(question), await replacementText(secret, before, found));
     tell(notice("problem", text, actionButton(label, conflict, () => save(secret, question))));
   };
 
-  /** @type {(secret: Place, question: Question) => void} */
-  const askAboutKeys = (secret, question) => {
-    const { found, conflicts } = question;
+  /**
+   * Show the merged secret, and ask about the keys in conflict. For a renamed key, each of its names is a choice.
+   * @type {(secret: Place, question: Question, mine: Keys) => void}
+   */
+  const askAboutKeys = (secret, question, mine) => {
+    const { found, conflicts, taken = [] } = question;
     const theirs = found?.data ?? {};
-    if (!conflicts.length) return tell(notice("warning", "Their values are now on this page. Save to store your other changes."));
-    const choices = conflicts.map((key) => {
-      const value = valueOf(theirs, key);
-      const click = (/** @type {UIEvent} */ event) => {
-        if (event.detail > 1) return; // The next key's button has moved under the pointer.
-        rows.set(key, value);
-        draft.accept(key, theirs);
-        initial = ""; // The first values would now be a change too.
-        askAboutKeys(secret, { found, conflicts: conflicts.filter((other) => other !== key) });
-      };
-      const button = h("button", { type: "button", "aria-label": `Keep theirs for ${key}`, click }, "Keep theirs");
-      return hiddenValue(key, value, { note: formOf(value), button });
-    });
-    tell(notice("problem",
-      h("p", {}, "Your changes are not saved. Somebody has changed this secret since you opened it. ",
-        `You both changed: ${conflicts.join(", ")}. These are their values. Saving yours replaces them, and keeps their other changes.`),
-      h("dl", { class: "card pairs" }, choices),
-      actionButton("Save mine anyway", conflict, () => save(secret, question))));
+    const renames = rows.renames().filter((names) => names.some((key) => conflicts.includes(key)));
+    const otherNames = differences(mine, theirs).filter((key) => renames.flat().includes(key) && !taken.includes(key));
+    const take = (/** @type {string} */ key) => {
+      rows.set(key, valueOf(theirs, key));
+      draft.accept(key, theirs);
+      initial = ""; // The first values would now be a change too.
+    };
+    taken.forEach(take);
+
+    /** @param {string[]} open The keys about which the user has not decided. */
+    const offer = (open) => {
+      const both = open.filter((key) => conflicts.includes(key));
+      const choices = open.map((key) => {
+        const click = (/** @type {UIEvent} */ event) => {
+          if (event.detail > 1) return; // The next key's button has moved under the pointer.
+          take(key);
+          if (open.length > 1) offer(open.filter((other) => other !== key));
+          else tell(notice("warning", "Their values are now on this page. Save to store your other changes."));
+        };
+        const button = h("button", { type: "button", "aria-label": `Keep theirs for ${key}`, click }, "Keep theirs");
+        return hiddenValue(key, valueOf(theirs, key), { note: formOf(valueOf(theirs, key)), button });
+      });
+      tell(notice("problem",
+        h("p", {}, outcome(question), "Somebody has changed this secret since you opened it. ",
+          taken.length > 0 && `This page now has their changes to: ${taken.join(", ")}. `,
+          both.length > 0 && `You both changed: ${both.join(", ")}. `,
+          renames.map(([from, to]) => `You renamed ${from} to ${to}. `),
+          open.length ? "These are their values. Saving yours replaces them." : "Save again to store what this page shows."),
+        open.length > 0 && [
+          h("dl", { class: "card pairs" }, choices),
+          actionButton("Save mine anyway", conflict, () => save(secret, { found, conflicts: open })),
+        ]));
+    };
+    offer([...new Set([...conflicts, ...otherNames])]);
   };
 
   /** @type {(secret: Place, consent?: Question) => Promise<void>} */
@@ -156,19 +184,20 @@ export async function editPage({ path, query, left }) {
     try {
       const question = await draft.save(secret, mine, consent);
       if (question) {
-        await (question.conflicts.length ? askAboutKeys : askAboutSecret)(secret, question);
+        await (question.taken ? askAboutKeys(secret, question, mine) : askAboutSecret(secret, question));
         fields.disabled = false;
         return;
       }
     } catch (error) {
       fields.disabled = false;
-      if (left.aborted) announce(`${secret.path} ${draft.unconfirmed.length ? "may not have been" : "was not"} saved`);
+      if (left.aborted) announce(`${secret.path} ${draft.unconfirmed.length || draft.isWritten ? "may not have been" : "was not"} saved`);
       if (hasStatus(error, 403)) error.message = `You may not write ${secret.path}. Your changes are not saved.`;
       if (draft.unconfirmed.length > attempts) throw new Error(MAY_HAVE_ARRIVED + /** @type {Error} */ (error).message);
       throw error;
     }
     if (left.aborted) return announce(`${secret.path} is saved`);
-    announce(draft.base && !hasChanges() ? "You have changed nothing" : "Saved");
+    if (draft.isUnchecked) announce("Saved, but it could not be read again. Check that it has your changes");
+    else announce(draft.base && !draft.isWritten && !hasChanges() ? "You have changed nothing" : "Saved");
     saveButton.disabled = true;
     guardChanges(() => false);
     go(href("secrets", secret.path));

@@ -2,7 +2,7 @@
 // The editor's fields for the keys and values of a secret.
 
 import { h } from "../dom.js";
-import { asText, parse } from "../json.js";
+import { asText, parse, repeatsName } from "../json.js";
 import { HIDDEN, VERBATIM } from "../widgets.js";
 
 const LONG_VALUE = 20000; // Browsers take seconds to wrap a line that is much longer.
@@ -156,12 +156,16 @@ class Row {
     const text = this.text();
     if (this.removed || (!this.stored && !this.key.value && !text)) return null;
     if (!key && this.stored?.[0] !== "") throw new Error("Every value needs a key.");
+    if (key.includes("\n") && key !== this.stored?.[0]) throw new Error("A key has a line break. Give each key its own row.");
     if (this.type.value === "Text") return [key, text];
+    let value;
     try {
-      return [key, parse(text)];
+      value = parse(text);
     } catch {
       throw new Error(`The value of ${key} is not valid JSON. Correct it, or change its type to Text.`);
     }
+    if (repeatsName(text)) throw new Error(`The value of ${key} has a name twice in one object. Rename or remove one.`);
+    return [key, value];
   }
 }
 
@@ -200,6 +204,11 @@ export class Rows {
       this.rows.delete(row);
       row.element.remove();
     }
+  }
+
+  /** Return the stored name and the new name of each key that has been renamed. */
+  renames() {
+    return [...this.rows].flatMap((row) => (row.stored && !row.removed && row.name() !== row.stored[0] ? [[row.stored[0], row.name()]] : []));
   }
 
   /** Return a text that differs whenever a field has changed. */
