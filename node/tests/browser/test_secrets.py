@@ -551,3 +551,46 @@ def test_the_second_reader_of_a_share_is_told_that_it_was_opened(page: Page, ser
     page.get_by_label("One-time token").fill(token)
     press(page, "Open")
     expect(page.get_by_role("alert")).to_contain_text("was opened already. If not by you, tell the sender.")
+
+
+def lose_next_response(page: Page, method: str, path: str) -> None:
+    lost: list[int] = []
+
+    def lose(route: Route) -> None:
+        if route.request.method != method or lost:
+            route.fallback()
+            return
+        lost.append(route.fetch().status)
+        route.abort()
+
+    page.route(f"**/v1/{path}", lose)
+
+
+@pytest.mark.gate
+def test_an_action_without_a_response_may_have_happened(page: Page, server: Server) -> None:
+    path = "secret/data/unanswered"
+    write(server, path, data={"k": "v"})
+    sign_in(page, server, "secrets/secret/unanswered")
+    lose_next_response(page, "DELETE", path)
+    lose_next_response(page, "POST", "secret/undelete/unanswered")
+    press(page, "Delete")
+    for button, status, after in (("Delete", 404, "Deleted"), ("Undelete", 200, "Undeleted")):
+        press(page, button)
+        expect(page.get_by_role("alert")).to_contain_text(f"may have been {after.lower()}")
+        assert server.get(path).status == status
+        press(page, button)
+        expect(page.get_by_role("status")).to_have_text(after)
+
+    token = server.get(path, headers={"X-Vault-Wrap-TTL": "1h"}).json["wrap_info"]["token"]
+    lose_next_response(page, "POST", "sys/wrapping/unwrap")
+    visit(page, "unwrap", "Open a shared secret")
+    page.get_by_label("One-time token").fill(token)
+    for text in ("may have used up the token", "probably by your attempt"):
+        press(page, "Open")
+        expect(page.get_by_role("alert")).to_contain_text(text)
+
+
+def test_a_number_does_not_look_like_its_text(page: Page, server: Server) -> None:
+    write(server, "plain/typed", number=5432, text="5432")
+    sign_in(page, server, "secrets/plain/typed")
+    expect(page.get_by_role("term")).to_have_text(["numberJSON", "text"])

@@ -172,6 +172,20 @@ export function mayHaveArrived(error) {
 }
 
 /**
+ * Return the result of a write. If it fails and may still have been carried out, its error begins with `sentence`.
+ * @template T
+ * @param {Promise<T>} pending
+ * @param {string} sentence
+ * @returns {Promise<T>}
+ */
+export function ifUnconfirmed(pending, sentence) {
+  return pending.catch((error) => {
+    if (mayHaveArrived(error)) error.message = `${sentence} ${error.message}`;
+    throw error;
+  });
+}
+
+/**
  * Return the result of a request, or null if it fails with one of these statuses.
  * @template T
  * @param {Promise<T>} pending

@@ -156,17 +156,19 @@ export class Place {
    * @param {Stored} before
    */
   async delete(before) {
-    const found = await this.read().finally(() => this.checkMount());
-    if (!found?.data) return; // It is deleted already, perhaps by an attempt whose response was lost.
+    await this.checkMount();
+    const found = await this.read();
+    if (!found?.data) return this.checkMount(); // It is deleted already, unless the mount has just changed.
     if (!isSame(found, before)) throw new Conflict();
-    await api.request("DELETE", this.at("data"));
+    await api.ifUnconfirmed(api.request("DELETE", this.at("data")), "The secret may have been deleted.");
   }
 
   /** @param {number} version */
   async undelete(version) {
-    await api.request("POST", this.at("undelete"), { body: { versions: [version] } });
     // The server also reports success for a version that has been destroyed.
-    if (!(await this.read(version))?.data) throw new Error("This version has been destroyed, so it cannot be undeleted.");
+    const found = api.request("POST", this.at("undelete"), { body: { versions: [version] } }).then(() => this.read(version));
+    const restored = await api.ifUnconfirmed(found, "This version may have been undeleted.");
+    if (!restored?.data) throw new Error("This version has been destroyed, so it cannot be undeleted.");
   }
 
   /**

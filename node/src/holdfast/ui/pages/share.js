@@ -8,6 +8,7 @@ import { guardChanges, href, setAddress } from "../navigation.js";
 import { VERBATIM, copyable, dialog, field, form, heading, hiddenValues, notice, submit } from "../widgets.js";
 
 const NOT_VALID = "This token has expired, is mistyped, or was opened already. If not by you, tell the sender.";
+const USED_UP = "This token has been used up, probably by your attempt that got no response. Ask the sender to share the secret again.";
 const LIFETIMES = { "10m": "10 minutes", "1h": "1 hour", "24h": "1 day", "168h": "7 days" };
 
 /**
@@ -50,12 +51,16 @@ function keysOf({ data, auth }, path) {
 /** Return the page that opens a shared secret. It needs no session. */
 export function unwrapPage() {
   const input = h("input", { type: "password", required: true, "data-focus": true, ...VERBATIM });
+  let unconfirmed = ""; // The token of a request that may have arrived.
   const open = async () => {
     const token = input.value.trim();
+    const notValid = new Error(token === unconfirmed ? USED_UP : NOT_VALID);
     const origin = await api.wrappedOrigin(token);
-    if (!origin) throw new Error(NOT_VALID);
-    const response = await api.request("POST", "sys/wrapping/unwrap", { token }).catch((error) => {
-      throw api.hasStatus(error, 400, 403) ? new Error(NOT_VALID) : error; // Somebody else was faster.
+    if (!origin) throw notValid;
+    const opening = api.request("POST", "sys/wrapping/unwrap", { token });
+    const response = await api.ifUnconfirmed(opening, "This attempt may have used up the token.").catch((error) => {
+      if (api.mayHaveArrived(error)) unconfirmed = token;
+      throw api.hasStatus(error, 400, 403) ? notValid : error; // Another request was faster.
     });
     guardChanges(() => page.isConnected);
     if (page.isConnected) setAddress(href("unwrap", "opened")); // The browser ignores a link to the address that it shows.
