@@ -67,7 +67,7 @@ def test_a_user_signs_in_and_edits_a_secret_by_keyboard(page: Page, server: Serv
     page.keyboard.type("kim")
     page.keyboard.press("Tab")
     page.keyboard.type("wrong\n")
-    expect(page.get_by_role("alert")).to_have_text("Invalid username or password")
+    expect(page.get_by_role("alert")).to_contain_text("Invalid username or password. The mount path is userpass")
     page.keyboard.press("Control+a")
     page.keyboard.type(" spaces count \n")
     for link in ("secret/", "keyboard", "Edit"):
@@ -170,6 +170,17 @@ def test_a_renewal_never_shortens_the_token(page: Page, server: Server) -> None:
         press(page, "Renew")
         expect(page.get_by_role("main")).to_contain_text(text)
         assert server.get("auth/token/lookup-self", token=token).data["expire_time"] == expiry
+
+
+@pytest.mark.gate
+def test_a_renewal_without_effect_still_shows_the_current_time_left(page: Page, server: Server) -> None:
+    sign_in_as(page, server, "ray", "me", token_ttl="1h")
+    time_left = page.get_by_role("definition").filter(has_text="until")
+    expect(time_left).to_contain_text("minutes")
+    write(server, "auth/token/renew", token=token_of(page), increment="100h")
+    press(page, "Renew")
+    expect(page.get_by_role("main")).to_contain_text("more time left than a renewal gives")
+    expect(time_left).to_contain_text("4 days")
 
 
 def test_signing_out_goes_by_the_expiry_after_a_renewal(page: Page, server: Server) -> None:
@@ -295,11 +306,13 @@ def test_a_checked_path_gets_the_answer_of_its_request(page: Page, server: Serve
         "plain/closed": ["list"],
         "plain/closed/": ["deny"],
         "sys/audit": ["read"],
+        "auth/token/create": ["create"],
         "auth/token/accessors": ["list", "sudo"],
     }
     token = token_with(server, "checked", rules)
     sign_in(page, server, "me", token)
     no_sudo = "No accessTo read this path, you also need the capability sudo."
+    no_update = "No accessTo write to this path, you need the capability update, not create."
     for typed, rows, request, status in (
         ("secret/config", {"secret/data/config": "read", "secret/metadata/config": "No access"}, "", 200),
         (
@@ -321,6 +334,11 @@ def test_a_checked_path_gets_the_answer_of_its_request(page: Page, server: Serve
         ("sys/seal-status", {"sys/seal-status": "read"}, "", 200),
         ("sys/health", {"sys/health": "read"}, "sys/health?standbyok=true", 200),
         ("nowhere/app", {"nowhere/app": "No access"}, "", 403),
+        ("auth/token/create", {"auth/token/create": no_update}, "", 403),
+        ("secret/config/", {"secret/metadata/config/": "No access"}, "secret/data/config/", 403),
+        ("v1/secret/data/config", {"secret/data/config": "read"}, "", 200),
+        ("secret/data/destroy/app?version=1", {"secret/data/destroy/app": "read"}, "", 200),
+        (f"{server.address}/v1/secret/data/config?version=1", {"secret/data/config": "read"}, "", 200),
     ):
         page.get_by_label("Path").fill(typed)
         press(page, "Check")

@@ -35,7 +35,9 @@ export async function withToken(token) {
  */
 function post(mount, path, body) {
   return api.request("POST", `auth/${mount}/${path}`, { body, token: "" }).catch((error) => {
-    if (api.hasStatus(error, 403, 404)) error.message += `. The mount path (${mount}) may be wrong, or your account locked or disabled.`;
+    const reason = error.message.replace(/\.$/, "");
+    if (api.hasStatus(error, 400)) error.message = `${reason}. The mount path is ${mount}, which you can change under Options.`;
+    if (api.hasStatus(error, 403, 404)) error.message = `${reason}. The mount path (${mount}) may be wrong, or your account locked or disabled.`;
     throw error;
   });
 }

@@ -30,6 +30,16 @@ async function groupNames(ids) {
 }
 
 /**
+ * Return the path in what the user has typed, which may be the address of a request.
+ * @param {string} typed
+ */
+async function pathIn(typed) {
+  const path = typed.trim().replace(/^https?:\/\/[^/]+/, "").replace(/\?\w+=.*/, "");
+  const mounts = path.startsWith("v1/") ? Object.keys((await api.read("sys/internal/ui/mounts")).secret) : [];
+  return mounts.some((mount) => path.startsWith(mount)) ? path : path.replace(/^\/*(v1\/)?/, "");
+}
+
+/**
  * Return the API paths to check for a typed path. The `optional` ones are shown only if they give some access.
  *
  * Policies name a KV version 2 secret by its data and metadata paths. A name such as "config" can also be an API path.
@@ -38,35 +48,54 @@ async function groupNames(ids) {
 async function pathsToCheck(path) {
   const place = await Place.of(path).catch(() => null);
   if (!place?.versioned) return { paths: [place?.path ?? path], optional: [] };
-  const ofSecret = [place.at("data"), place.at("metadata")];
+  const ofSecret = place.isFolder ? [place.at("metadata")] : [place.at("data"), place.at("metadata")];
   if (/^(data|(detailed-)?metadata|delete|undelete|destroy|subkeys)\//.test(place.name)) return { paths: [path], optional: ofSecret };
-  return { paths: ofSecret, optional: /^(config|metadata)$/.test(place.name) ? [path] : [] };
+  return { paths: ofSecret, optional: /^(config|(detailed-)?metadata)$/.test(place.name) ? [path] : [] };
 }
 
 /**
- * Return the capabilities with which requests to an API path succeed, and those that lack sudo to do so.
+ * Judge some of the requests to an API path, by the capabilities that the token has there.
+ * @param {string} path
+ * @param {string[]} names The capabilities of the requests.
+ * @param {string[]} granted
+ */
+async function judge(path, names, granted) {
+  const help = await api.request("GET", path, { query: { help: "1" } });
+  const used = names.filter((name) => help.capabilities?.includes(name) ?? true); // An older leader does not list them.
+  const usable = used.filter((name) => granted.includes(name));
+  const hasSudo = granted.includes("sudo");
+  const lackSudo = usable.filter((name) => help.needs_sudo?.includes(name === "create" ? "update" : name) && !hasSudo);
+  const allowed = used.filter((name) => help.needs_no_policy?.includes(name) || (usable.includes(name) && !lackSudo.includes(name)));
+  const lacksUpdate = granted.includes("create") && !used.includes("create") && used.includes("update") && !granted.includes("update");
+  return { allowed: hasSudo && allowed.length ? [...allowed, "sudo"] : allowed, lackSudo, lacksUpdate };
+}
+
+/**
+ * Return the capabilities with which requests to an API path succeed, and what the token lacks to use its others.
  * @param {string} path
  */
 async function access(path) {
-  const folder = path.replace(/\/?$/, "/"); // The server checks a list request with a last slash.
-  const { data } = await api.request("POST", "sys/capabilities-self", { body: { paths: [path, folder] } });
-  if (data[path].includes("root")) return { allowed: ["root"], lackSudo: [] };
-  const help = await api.request("GET", path, { query: { help: "1" } });
-  const rule = (/** @type {string} */ name) => data[name === "list" || name === "scan" ? folder : path];
-  const granted = [...new Set([...data[path], ...data[folder]])].filter((name) => name !== "deny" && rule(name).includes(name));
-  const lackSudo = granted.filter((name) => help.needs_sudo?.includes(name === "create" ? "update" : name) && !rule(name).includes("sudo"));
-  const allowed = new Set([...granted.filter((name) => !lackSudo.includes(name)), ...(help.needs_no_policy ?? [])]);
-  allowed.delete("header"); // A HEAD request has no capability of its own.
-  if (allowed.size === 1) allowed.delete("sudo"); // Alone, it allows no request.
-  return { allowed: [...allowed].sort(), lackSudo };
+  // The server checks a list request with a final slash. Below sys/ and auth/, it checks other requests without one.
+  const folder = path.replace(/\/?$/, "/");
+  const single = /^(sys|auth)\/./.test(path) ? folder.slice(0, -1) : path;
+  const { data } = await api.request("POST", "sys/capabilities-self", { body: { paths: [single, folder] } });
+  if (data[single].includes("root")) return { allowed: ["root"], lackSudo: [], lacksUpdate: false };
+  const writes = path === folder ? [] : ["create", "update"]; // A write with a final slash is always refused.
+  const [others, lists] = await Promise.all([
+    judge(single, ["read", "patch", "delete", ...writes], data[single]),
+    judge(folder, ["list", "scan"], data[folder]),
+  ]);
+  const allowed = [...new Set([...others.allowed, ...lists.allowed])].sort();
+  return { allowed, lackSudo: [...others.lackSudo, ...lists.lackSudo], lacksUpdate: others.lacksUpdate && !allowed.includes("update") };
 }
 
 /** @param {Awaited<ReturnType<typeof access>>} found */
-function accessCell({ allowed, lackSudo }) {
+function accessCell({ allowed, lackSudo, lacksUpdate }) {
   if (allowed.includes("root")) return badge("good", "Everything");
   return [
     allowed.length ? badges(allowed) : badge("problem", "No access"),
     lackSudo.length > 0 && h("p", { class: "hint" }, `To ${lackSudo.join(" or ")} this path, you also need the capability sudo.`),
+    lacksUpdate && h("p", { class: "hint" }, "To write to this path, you need the capability update, not create."),
   ];
 }
 
@@ -75,7 +104,7 @@ function permissionForm() {
   const result = h("div", { class: "errors", "aria-live": "polite" });
   const check = async () => {
     fill(result);
-    const typed = path.value.trim().replace(/^\/+(v1\/)?/, "");
+    const typed = await pathIn(path.value);
     refuseToken(typed);
     if (!typed) throw new Error("Enter a path.");
     const { paths, optional } = await pathsToCheck(typed);
@@ -88,13 +117,13 @@ function permissionForm() {
 
 /**
  * Show how long a token is valid, and keep that current.
- * @param {{ttl: number, expire_time: string}} own
+ * @param {{end: number, expire_time: string}} expiry It changes with each lookup. `end` is on the browser's clock.
  * @param {AbortSignal} left
  */
-function timeLeft({ ttl, expire_time }, left) {
-  const end = Date.now() + ttl * 1000;
+function timeLeft(expiry, left) {
   const shown = h("span");
   const draw = () => {
+    const { end, expire_time } = expiry;
     const seconds = Math.round((end - Date.now()) / 1000);
     shown.textContent = seconds > 0 ? `${duration(seconds)}, until ${dateTime(expire_time)}` : `None since ${dateTime(expire_time)}`;
   };
@@ -116,8 +145,11 @@ function afterSignOut(type, fromLogin) {
 /** @param {import("../navigation.js").Route} route */
 export async function mePage({ left }) {
   const { token, fromLogin } = /** @type {session.Session} */ (session.current());
+  const expiry = { end: 0, expire_time: "" };
   const lookUp = async () => {
     const found = await api.read("auth/token/lookup-self");
+    expiry.end = Date.now() + found.ttl * 1000;
+    expiry.expire_time = found.expire_time;
     session.setExpiry(token, found.expire_time);
     return found;
   };
@@ -130,7 +162,8 @@ export async function mePage({ left }) {
   const renew = async () => {
     const before = await lookUp();
     session.setExpiry(token, null); // It is unknown if the response is lost.
-    const { auth, warnings } = await api.request("POST", "auth/token/renew-self", { body: { extend_only: true } }).catch((error) => {
+    const renewal = api.request("POST", "auth/token/renew-self", { body: { extend_only: true } });
+    const { auth, warnings } = await api.ifUnconfirmed(renewal, "Your token may have been renewed.").catch((error) => {
       throw api.hasStatus(error, 400) ? new Error(NOT_RENEWED) : error;
     });
     const after = await lookUp();
@@ -149,7 +182,7 @@ export async function mePage({ left }) {
     errors,
     facts([
       ["Signed in as", own.display_name],
-      ["Time left", own.expire_time ? timeLeft(own, left) : "This token does not expire"],
+      ["Time left", own.expire_time ? timeLeft(expiry, left) : "This token does not expire"],
       ["Uses left at this lookup", own.num_uses ? Math.max(own.num_uses, 0) : null],
       ["Policies", badges([...new Set([...(own.policies ?? []), ...(own.identity_policies ?? [])])].sort())],
       ["Entity", entity?.name ?? (own.entity_id || null)],
