@@ -10,3 +10,8 @@ breaking_changes:
 bugfixes:
   - node - a sealed server or a non-voter stops reporting a leader that has gone silent.
   - node - a policy with a very long template does not stall the leader.
+  - >-
+    node - after a conflict, the web UI's editor shows the merged secret. It notices a rollback of an unconfirmed save
+    and, in KV version 1, a save that was overwritten at once.
+  - node - "What may I do?" in the web UI names only capabilities with which a request succeeds.
+  - node - the web UI's cluster page repeats no refused request, and does not call a stopped server sealed.

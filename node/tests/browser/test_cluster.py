@@ -15,7 +15,7 @@ import pytest
 from playwright.sync_api import Page, Route, expect
 
 from tests.browser.chromium import press, screenshot
-from tests.browser.servers import cluster_with_ui, sign_in, stored, token_with, write
+from tests.browser.servers import cluster_with_ui, set_value, sign_in, stored, token_with, write
 from tests.integration.harness import Server, ServerGroup
 from tests.integration.sharing import Group
 from tests.integration.test_auto_unseal import configure, restart, seal
@@ -202,6 +202,69 @@ def test_a_token_that_may_not_read_the_members_is_not_told_that_they_are_healthy
     expect(main).to_contain_text("read on sys/storage/raft/autopilot/state, sys/storage/raft/upgrade.")
     expect(main).to_contain_text("Free disk")
     expect(main).not_to_contain_text("healthy")
+
+
+def test_the_page_repeats_no_request_that_is_refused(page: Page, server: Server) -> None:
+    rules = {path: ["read"] for path in ("sys/storage/raft/autopilot/state", "sys/metrics")}
+    refused: list[str] = []
+    page.on("response", lambda response: refused.append(response.url) if response.status == 403 else None)
+    sign_in(page, server, "cluster", token_with(server, "watcher", rules))
+    expect(page.get_by_role("main")).to_contain_text("None recorded")
+    assert server.get("sys/storage/raft/snapshot").status == 200
+    expect(page.get_by_role("main")).not_to_contain_text("None recorded")
+    assert refused == [f"{server.address}/v1/sys/storage/raft/upgrade"]
+
+
+def test_a_save_during_the_stop_of_the_leader_is_stored_once(page: Page, tmp_path: Path) -> None:
+    with cluster_with_ui(tmp_path, 3) as cluster:
+        leader = cluster.leader()
+        standby = next(server for server in cluster.servers.values() if server is not leader)
+        write(leader, "secret/data/app", data={"k": "old"})
+        held: list[Route] = []
+
+        def hold_write(route: Route) -> None:
+            if route.request.method == "POST":
+                held.append(route)
+            else:
+                route.fallback()
+
+        page.route("**/v1/secret/data/app", hold_write)
+        sign_in(page, standby, "edit/secret/app")
+        set_value(page, "k", "new")
+        press(page, "Save")
+        # Playwright calls a route's handler only during another call.
+        wait_for(lambda: page.title() and held, "the page has read the secret, and sends its write")
+        leader.stop()
+        member = cluster.leader().get("sys/storage/raft/autopilot/state").data["servers"][leader.node_id]
+        held[0].fallback()
+        expect(page.get_by_role("status")).to_have_text("Saved")
+        saved = standby.get("secret/data/app").data
+        assert (saved["data"], saved["metadata"]["version"]) == ({"k": "new"}, 2)
+        assert page.evaluate("async (one) => (await import('/ui/health.js')).condition(one)", member) != "Sealed"
+
+
+def test_a_wrong_recovery_key_begins_the_count_again(page: Page, tmp_path: Path) -> None:
+    cluster = ServerGroup(tmp_path, settings={"ui": True})
+    try:
+        server = cluster.add("n1")
+        configure(server, seal(tmp_path, "key"))
+        restart(server)
+        initialized = write(server, "sys/init", recovery_shares=3, recovery_threshold=2)
+        server.token = initialized["root_token"]
+        cluster.leader()
+        write(server, "sys/seal")
+        page.goto(server.address)
+        first, second, third = initialized["recovery_keys"]
+        for entered, key in ((0, first), (1, third[:32] + second[32:]), (0, second), (1, third)):
+            expect(page.get_by_text(f"Recovery keys entered: {entered} of 2")).to_be_visible()
+            expect(page.locator("form[aria-busy]")).to_have_count(0)
+            assert server.get("sys/seal-status").json["sealed"]
+            page.get_by_label("Recovery key", exact=True).fill(key)
+            press(page, "Unseal")
+        expect(page.get_by_role("heading", name="Sign in")).to_be_visible()
+        assert not server.get("sys/seal-status").json["sealed"]
+    finally:
+        cluster.close()
 
 
 def members(tolerance: int = 1, **second: Any) -> dict[str, Any]:

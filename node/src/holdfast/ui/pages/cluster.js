@@ -12,22 +12,40 @@ import { badge, heading, notice, playbook, table } from "../widgets.js";
 
 const REFRESH_MS = 5000;
 const PATHS = ["sys/storage/raft/autopilot/state", "sys/storage/raft/upgrade", "sys/metrics"];
+const RECORD = "holdfast/snapshot"; // The record of the scheduled snapshots. Without it, the age of a snapshot has a fixed limit.
 
-/** Read the cluster's state. Also return the paths that the token may not read, and the errors of the others. */
-async function observe() {
+/**
+ * Return the record of the scheduled snapshots, or null. A token need not be able to read it.
+ * @param {Map<string, boolean>} readable
+ */
+async function snapshotRecord(readable) {
+  if (!readable.has(RECORD)) readable.set(RECORD, (await api.permissions([RECORD]))(RECORD, "read"));
+  if (!readable.get(RECORD)) return null;
+  return api.request("GET", RECORD, { timeout: 10 }).catch((error) => {
+    if (api.hasStatus(error, 403)) readable.set(RECORD, false);
+    return null;
+  });
+}
+
+/**
+ * Read the cluster's state. Also return the paths that the token may not read, and the errors of the others.
+ * @param {Map<string, boolean>} readable What is known about the token. A refused path is not read again, because the server logs each refusal.
+ */
+async function observe(readable) {
   const hasLeader = await api.hasLeader();
   if (!hasLeader && (await api.isOutOfService())) throw new api.ApiError(503, "This server is sealed, or has been removed.");
-  /** @type {{denied: string[], errors: string[]}} */
-  const { denied, errors } = { denied: [], errors: [] };
-  const optional = (/** @type {string} */ path) => api.request("GET", path, { timeout: 10 }).catch((error) => {
-    if (api.hasStatus(error, 403)) denied.push(path);
+  /** @type {string[]} */
+  const errors = [];
+  const isDenied = (/** @type {string} */ path) => readable.get(path) === false;
+  const optional = (/** @type {string} */ path) => isDenied(path) ? undefined : api.request("GET", path, { timeout: 10 }).catch((error) => {
+    if (api.hasStatus(error, 403)) readable.set(path, false);
     else if (!api.hasStatus(error, 400, 404)) errors.push(error.message); // Those two mean that the storage is not Raft.
   });
   const [autopilot, upgrade, metrics] = hasLeader ? await Promise.all(PATHS.map(optional)) : [];
+  const denied = hasLeader ? PATHS.filter(isDenied) : [];
   if (autopilot === null) errors.push("The leader has not reported its members yet.");
   if (denied.length && !(await api.accepts())) throw new api.ApiError(403, "Your session has ended.");
-  // The record of the scheduled snapshots. Without it, the age of a snapshot has a fixed limit.
-  const record = metrics && await api.request("GET", "holdfast/snapshot", { timeout: 10 }).catch(() => null);
+  const record = metrics && await snapshotRecord(readable).catch(() => null);
   /** @type {Map<string, number>} */
   const gauges = new Map(metrics?.Gauges.map((/** @type {any} */ gauge) => [gauge.Name, Number(JSON.stringify(gauge.Value))]));
   const saved = gauges.get("holdfast.snapshot.saved_timestamp_seconds");
@@ -100,8 +118,9 @@ export async function clusterPage({ left }) {
     const next = h("div", {}, content);
     if (next.textContent !== top.textContent) fill(top, [...next.children]); // Replacing equal notices would take away the focus.
   };
+  const readable = new Map();
   const draw = async () => {
-    const observed = await observe();
+    const observed = await observe(readable);
     showNotices(notices(observed));
     fill(details, figures(observed.state), observed.state.autopilot && members(observed.state.autopilot));
   };
