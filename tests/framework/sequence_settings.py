@@ -100,11 +100,16 @@ SETTINGS = {
 
 
 def compare(servers: Servers, inventories: t.Sequence[Variables], lag: float = LAG) -> None:
-    """Raise Mismatch unless each server shows, for each variable, the value of an inventory that defines it."""
+    """Raise Mismatch unless each server shows, for each variable, the value of an inventory that defines it.
+
+    The first inventory is the team's correct one.
+    """
     allowed: dict[str, list[object]] = {}
     for variables in inventories:
         for name in SETTINGS.keys() & variables.keys():
             allowed.setdefault(name, []).append(SETTINGS[name].expect(variables[name]))
+    for name in allowed.keys() - inventories[0].keys():  # An edit has added it, and need not be applied yet.
+        allowed[name].append(SETTINGS[name].expect(None))
     deadline = time.monotonic() + lag
     while True:
         is_last_attempt = time.monotonic() >= deadline
