@@ -43,7 +43,8 @@ options:
     choices: [present, configured, planned, restarted, renewed, previous, absent]
     default: present
   restart:
-    description: Whether V(present) restarts a node that is running an outdated configuration or version.
+    description: Whether V(present) restarts a node that is running an outdated configuration or version. One
+      without data always restarts for other plugins.
     type: bool
     default: false
   way_back:
@@ -769,8 +770,10 @@ def run(module: AnsibleModule) -> Inspection:
             check_new_version(node, controller_inputs["mounts"])
         elif controller_inputs.get("asks_for_mounts") and node.starts_another_version(restarts):
             return {"changed": False, "needs_mounts": True}
+        # Once an empty server has joined, the plugins that a refused run has given it could not be taken back.
+        is_empty = state == "present" and not instance.has_served
         inspection = node.present(
-            switch=restarts,
+            switch=restarts or (is_empty and instance.plugins.is_changed),
             always=state == "restarted",
             starts=state != "configured",
         )

@@ -50,7 +50,7 @@ argument_specs:
       holdfast_node_restart:
         type: bool
         description: Whether V(present) restarts a node that is running an outdated configuration
-          or version.
+          or version. One without data always restarts for other plugins.
         default: false
       holdfast_node_way_back:
         type: bool

@@ -114,10 +114,12 @@ def test_another_version_waits_for_its_restart_and_can_be_rolled_back(server: Se
     settings = {**OWN_BLOCK, "plugin_directory": str(server.root / "own")}
     own = ("auth", "own", "v1.0.0")
     server.task(LDAP, settings=settings)
-    pending = server.task(NEWER_LDAP, settings=settings)
+    store_data(server.root / "data", OWN)
+    accepting = {"holdfast_override": "mount_types"}
+    pending = server.task(NEWER_LDAP, settings=settings, variables=accepting)
     assert (pending["restart"], pending["changes_plugins"]) == (True, True)
     assert server.declared() == [own, ("auth", "ldap", "v0.1.0")]
-    server.task(NEWER_LDAP, settings=settings, state="restarted")
+    server.task(NEWER_LDAP, settings=settings, state="restarted", variables=accepting)
     assert (server.uploaded, server.declared()) == ([], [own, ("auth", "ldap", "v0.2.0")])
     server.run("previous", _given=None)
     assert server.declared() == [own, ("auth", "ldap", "v0.1.0")]
@@ -147,6 +149,12 @@ def test_a_kept_program_need_not_suit_the_plugins_of_the_inventory(tmp_path: pat
 
 def test_a_list_from_an_ini_inventory_is_read() -> None:
     assert managed_plugins.parse(f"[{AWS}, {LDAP}]") == managed_plugins.parse([AWS, LDAP])
+
+
+def test_an_empty_server_gets_other_plugins_before_it_can_join(server: Server) -> None:
+    server.task(NEWER_LDAP)
+    assert not server.task(LDAP)["restart"]
+    assert server.declared() == [("auth", "ldap", "v0.1.0")]
 
 
 def test_a_play_that_cannot_move_the_mounts_replaces_no_version(server: Server) -> None:
