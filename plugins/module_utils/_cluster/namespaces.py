@@ -19,6 +19,7 @@ from .._base.errors import ApiError
 from .._base.text import shortened
 
 FOLDER = "sys/namespaces/"
+FIRST_WITH_SEALS = (2, 6)  # Since that version, a namespace can have its own seal.
 MAX_NAMES = 20
 MAX_COMMANDS = 3
 

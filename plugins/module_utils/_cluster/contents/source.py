@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import decimal
 import json
 import time
@@ -71,6 +72,35 @@ class Copy(Source):
 
     def _connect(self, after_outage: bool) -> Connection:
         return self._api.bulk_connection()
+
+
+class InNamespace(Source):
+    """The part of a server below the path `prefix`. Its errors have the whole path."""
+
+    def __init__(self, root: Source, prefix: str) -> None:
+        super().__init__(root._url, root.product, root.version, root._clock_offset)
+        self._root = root
+        self._prefix = prefix
+
+    def _connect(self, after_outage: bool) -> Connection:
+        return self._root._connect(after_outage)
+
+    def get(self, path: str, query: str = "") -> Json:
+        return self._root.get(self._prefix + path, query)
+
+    def ask(self, path: str, body: Json) -> Json:
+        return self._root.ask(self._prefix + path, body)
+
+    def keys(self, path: str) -> list[str]:
+        return self._root.keys(self._prefix + path)
+
+    def help(self, mount: str) -> Json:
+        return self._root.help(self._prefix + mount)
+
+    @contextlib.contextmanager
+    def reading_ahead(self, reads: t.Iterable[tuple[str, str]]) -> t.Iterator[None]:
+        with self._root.reading_ahead((self._prefix + path, query) for path, query in reads):
+            yield
 
 
 def mounts_of(reader: Source) -> dict[str, Json]:

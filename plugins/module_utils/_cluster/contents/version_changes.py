@@ -8,13 +8,12 @@ from __future__ import annotations
 
 import typing as t
 
-from ..._http.bulk.connection import Connection
 from ..._http.bulk.reader import is_transient
 from .. import namespaces
 from ..behaviour import rows
 from ..behaviour.model import Difference, Outcome, Server, beyond_table
 from .affected import POLICY_ROWS, SIZE_LIMITS, TEMPLATE_ROWS, AffectedObjects, listed
-from .source import POLICIES, Json, Source, Unreadable, mounts_of, policy_names
+from .source import POLICIES, InNamespace, Json, Source, Unreadable, mounts_of, policy_names
 
 MANUAL = "docs/reference/checks.md#the-check-of-differences"
 Report = t.Callable[[Unreadable, t.Sequence[Difference]], None]  # It gets an error, and the rows that this hides.
@@ -142,24 +141,6 @@ def _can_stop(row: Difference, source: Server, target: Server) -> bool:
     return row not in SIZE_LIMITS and row.outcome(source, target) is not Outcome.NOTE
 
 
-class _Namespace(Source):
-    """The part of a server below the path `prefix`."""
-
-    def __init__(self, root: Source, prefix: str) -> None:
-        super().__init__(root._url, root.product, root.version)
-        self._root = root
-        self._prefix = prefix
-
-    def _connect(self, after_outage: bool) -> Connection:
-        return self._root._connect(after_outage)
-
-    def get(self, path: str, query: str = "") -> Json:
-        return self._root.get(self._prefix + path, query)
-
-    def keys(self, path: str) -> list[str]:
-        return self._root.keys(self._prefix + path)
-
-
 class _Objects(AffectedObjects):
     """The affected objects of one namespace. `report` is told of each that cannot be read."""
 
@@ -213,7 +194,7 @@ class _Search:
             self.hidden_rows.update(rows.TABLE)
 
     def _examine_namespace(self, prefix: str) -> None:
-        reader = _Namespace(self._reader, prefix)
+        reader = InNamespace(self._reader, prefix)
         mounts = {}
         try:
             mounts = mounts_of(reader)
