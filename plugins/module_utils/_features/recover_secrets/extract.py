@@ -12,7 +12,7 @@ import itertools
 import typing as t
 
 from ..._base import kv
-from ..._base.errors import ApiError, NotFound
+from ..._base.errors import ApiError, NotFound, RaftError
 from ..._host.sandbox.browser import Browser
 from ..._host.sandbox.order import Order
 from ..._http.bulk import metadata as bulk_metadata
@@ -46,6 +46,7 @@ class SavedItem(t.TypedDict, total=False):
     """The contents of one item in a snapshot. If there are none, `absent` is set to a hint, which may be empty."""
 
     absent: str
+    namespace: str  # Empty for the root.
     mount: SavedMount
     secrets: dict[str, SavedSecret]
     deleted: dict[str, int]  # The secrets whose current version was already deleted or destroyed, with its number.
@@ -64,20 +65,40 @@ class Extractor:
     def __init__(self, api: Api, lists_metadata: bool = True) -> None:
         self._lists_metadata = lists_metadata
         self._browser = Browser(api, values.parse)
-        self._mounts = self._browser.get("sys/mounts")
+        self._tree = self._browser.namespaces()
+        self._mounts: dict[str, Json] = {}
+        for namespace in self._tree.serving:
+            table = self._browser.get(f"{namespace}sys/mounts")
+            self._mounts.update({namespace + path: mount for path, mount in table.items()})
 
     def parts(self, items: t.Iterable[str]) -> t.Iterator[dict[str, SavedItem]]:
         """Yield the contents of the items in parts, so that only a few values are in memory at a time."""
         for item in items:
+            namespace = self._namespace_of(item)
+            if namespace:
+                yield {item: {"namespace": namespace}}
             mount = mount_of(self._mounts, item)
-            if item.startswith(POLICIES):
-                yield {item: self._policies(item)}
+            if item.startswith(namespace + POLICIES):
+                yield {item: self._policies(item, namespace + POLICIES)}
+            elif len(item) <= len(namespace):
+                yield {item: {"absent": "that is a namespace: name its KV mounts or its policies"}}
             elif not mount:
                 yield {item: {"absent": self._similar_mounts(item)}}
             elif (mount_type := self._mounts[mount]["type"]) not in kv.ENGINES:
                 yield {item: {"absent": f"{mount} is a {mount_type} mount, and only KV mounts can be recovered"}}
             else:
                 yield from ({item: part} for part in self._secrets(item, mount))
+
+    def _namespace_of(self, item: str) -> str:
+        """Return the namespace of an item. Raise RaftError if it cannot be read, since it may well have the item."""
+        namespace = max((path for path in ("", *self._tree.paths) if f"{item}/".startswith(path)), key=len)
+        if namespace in self._tree.sealed:
+            raise RaftError(
+                f"{item} is in the namespace {namespace}, which is locked or has its own seal. Restore the snapshot "
+                "into a separate cluster, unseal the namespace there, and copy the item (see "
+                "docs/operate/recover-secrets.md)"
+            )
+        return namespace
 
     def _secrets(self, item: str, mount: str) -> t.Iterator[SavedItem]:
         entry = self._mounts[mount]
@@ -174,15 +195,15 @@ class Extractor:
             suggestions.append(suggestion)
         return _question(suggestions)
 
-    def _policies(self, item: str) -> SavedItem:
-        stored_names = [name for name in self._browser.keys(POLICIES) if name != "root"]
-        wanted_name = item[len(POLICIES) :]
+    def _policies(self, item: str, folder: str) -> SavedItem:
+        stored_names = [name for name in self._browser.keys(folder) if name != "root"]
+        wanted_name = item[len(folder) :].lower()
         if item.endswith("/"):
-            paths = [POLICIES + name for name in stored_names if name.startswith(wanted_name)]
+            paths = [folder + name for name in stored_names if name.startswith(wanted_name)]
         else:
-            paths = [POLICIES + name for name in stored_names if name == wanted_name]
+            paths = [folder + name for name in stored_names if name == wanted_name]
         if not paths:
-            suggestions = [POLICIES + name for name in difflib.get_close_matches(wanted_name, stored_names)]
+            suggestions = [folder + name for name in difflib.get_close_matches(wanted_name, stored_names)]
             return {"absent": _question(suggestions)}
         policies = {}
         for path in paths:

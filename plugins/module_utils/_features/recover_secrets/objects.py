@@ -205,13 +205,14 @@ class Mount(Recoverable):
     `actual` is its entry in the cluster's mount table, if it has one.
     """
 
-    def __init__(self, name: str, saved: SavedMount, actual: t.Mapping[str, t.Any] | None) -> None:
+    def __init__(self, name: str, saved: SavedMount, actual: t.Mapping[str, t.Any] | None, namespace: str = "") -> None:
         super().__init__(name)
         self._entry = saved["entry"]
         self.saved_settings = saved["settings"]
         self._settings = saved["settings"]
         self._actual = actual
-        self._path = f"sys/mounts/{name.rstrip('/')}"
+        self.namespace = namespace
+        self._path = f"{namespace}sys/mounts/{name[len(namespace) :].rstrip('/')}"
         self._tuning: Fields = {}
 
     def compare(self, live: LiveCluster, resumes: bool) -> None:

@@ -9,15 +9,16 @@ from __future__ import annotations
 import typing as t
 
 from ..._base import kv
-from ..._base.errors import ApiError, Forbidden, RaftError
-from ..._cluster import capabilities
+from ..._base.errors import ApiError, Forbidden, NotFound, RaftError, Sealed
+from ..._cluster import capabilities, namespaces
 from ..._http.bulk.meter import Meter
 from ..._http.bulk.reader import is_transient
+from ..._http.client import Client
 from ..configure.mounts import read_table, sees_all
 from . import values
 from .extract import SavedItem
 from .live import LiveCluster
-from .names import Wanted, mount_of
+from .names import POLICIES, Wanted, mount_of
 from .objects import Conflict, Mount, PlainSecret, Policy, Recoverable, UnusableSecret
 from .versioned import VersionedSecret
 
@@ -47,10 +48,11 @@ class Recovery:
 
         `unfinished` names the objects that an interrupted run was about to create.
         """
-        table = read_table(self._live.leader)
+        item_namespaces = {item: contents.get("namespace", "") for item, contents in saved_items.items()}
+        tables = {namespace: self._mounts_in(namespace) for namespace in sorted(set(item_namespaces.values()))}
         placed: dict[str, Recoverable] = {}
         for item, contents in saved_items.items():
-            self.objects[item] = list(self._place(item, contents, table, unfinished))
+            self.objects[item] = list(self._place(item, contents, tables[item_namespaces[item]], unfinished))
             for recoverable in self.objects[item]:
                 earlier = placed.setdefault(recoverable.name, recoverable)
                 if recoverable.has_value and not earlier.has_value:
@@ -58,10 +60,10 @@ class Recovery:
         for item, objects in self.objects.items():
             self.objects[item] = [recoverable for recoverable in objects if placed[recoverable.name] is recoverable]
 
-        absent_mounts = tuple(name for name in placed if isinstance(placed[name], Mount) and name not in table)
-        if absent_mounts and not sees_all(self._live.leader):
-            # The mount may only be hidden from this token. Reading its secrets then raises Forbidden.
-            absent_mounts = ()
+        # A mount may only be hidden from this token. Reading its secrets then raises Forbidden.
+        mounts = [mount for mount in placed.values() if isinstance(mount, Mount)]
+        new_mounts = [mount for mount in mounts if mount.name not in tables[mount.namespace]]
+        absent_mounts = tuple(mount.name for mount in new_mounts if sees_all(self._client(mount.namespace)))
 
         def compare_object(recoverable: Recoverable) -> None:
             recoverable.compare(self._live, resumes=recoverable.name in unfinished)
@@ -71,6 +73,34 @@ class Recovery:
         present = [recoverable for recoverable in present if recoverable.listed_path not in absent]
         self._each("Comparing", present, compare_object)
         self._plan_versions()
+
+    def _client(self, namespace: str) -> Client:
+        return self._live.leader.below(namespace) if namespace else self._live.leader
+
+    def _mounts_in(self, namespace: str) -> dict[str, t.Any]:
+        """Return the mounts of a namespace by their whole paths. Raise RaftError if it is gone or sealed."""
+        try:
+            table = read_table(self._client(namespace))
+        except (NotFound, Sealed) as exc:
+            if not namespace:
+                raise
+            if isinstance(exc, NotFound):
+                raise RaftError(
+                    f"the namespace {namespace} no longer exists. Create it again, and repeat the run"
+                ) from exc
+            raise RaftError(
+                f"the namespace {namespace} is sealed or locked. Unseal or unlock it, and repeat the run"
+            ) from exc
+        return {namespace + path: mount for path, mount in table.items()}
+
+    def _is_namespace(self, path: str) -> bool:
+        """Return whether the token sees a namespace at this path. Otherwise the server refuses a mount there."""
+        try:
+            return bool(self._live.read(namespaces.endpoint(path)))
+        except ApiError as exc:
+            if is_transient(exc):
+                raise
+            return False
 
     def _plan_versions(self) -> None:
         """Plan the writes to KV version 2, with the settings that each mount will have by then."""
@@ -92,20 +122,31 @@ class Recovery:
     def _place(
         self, item: str, contents: SavedItem, table: t.Mapping[str, t.Any], unfinished: t.Collection[str]
     ) -> t.Iterator[Recoverable]:
+        namespace = contents.get("namespace", "")
+        target = self._wanted.targets[item]
+        folder = namespace + POLICIES if "policies" in contents else namespace
+        if not target.startswith(folder):
+            raise RaftError(f"{item} can be recovered only into its own namespace. Name a path below {folder}")
         for name, policy in contents.get("policies", {}).items():
             yield Policy(self._wanted.target(item, name), policy)
         if "mount" not in contents:
             return
         saved = contents["mount"]
-        target = self._wanted.targets[item]
         is_whole_mount = item == saved["path"]
         mount = mount_of(table, target)
         if not mount:
             mount = target if is_whole_mount else mount_of([saved["path"]], target)
         if not mount:
+            place = f" in the namespace {namespace}" if namespace else ""
             raise RaftError(
-                f"holdfast_items_to is in no mount that this token can use. Enable a KV mount for {target}, or correct "
-                "the path"
+                f"holdfast_items_to is in no mount that this token can use{place}. Enable a KV mount for {target}, or "
+                "correct the path"
+            )
+        top_folder = namespace + mount[len(namespace) :].partition("/")[0] + "/"
+        if mount not in table and self._is_namespace(top_folder):
+            raise RaftError(
+                f"{target} is in another namespace than the one that {item} came from. Name another path in "
+                "holdfast_items_to"
             )
         for path in table:
             if path.startswith(mount) and path != mount:
@@ -118,7 +159,7 @@ class Recovery:
                 f"{mount} is a {entry['type']} mount in the running cluster. Name a KV mount in holdfast_items_to"
             )
         if mount not in table or mount in unfinished or (is_whole_mount and target == mount):
-            yield Mount(mount, saved, table.get(mount))
+            yield Mount(mount, saved, table.get(mount), namespace)
         for name, secret in sorted(contents["secrets"].items()):
             path = self._wanted.target(item, name)
             if kv.version(entry) == 2:
