@@ -33,7 +33,7 @@
       register: _hf_token_role
       run_once: true
 
-    - name: Find the mounts whose settings and roles an upgrade must read
+    - name: Find the mounts and namespaces that need rules of their own
       holdfast.raft.upgrade_rules:
         namespace: ""
       register: _hf_upgrade
@@ -58,6 +58,7 @@
           {{ _hf_shipped['holdfast-members'] ~ (_hf_role_rule if _hf_token_role.grants_role else '') }}
         _hf_completed:
           holdfast-members: "{{ _hf_text_with_role }}"
+          holdfast-status: "{{ _hf_shipped['holdfast-status'] ~ _hf_upgrade.status_rules }}"
           holdfast-upgrade: "{{ _hf_shipped['holdfast-upgrade'] ~ _hf_upgrade.rules }}"
 
     - name: List the rules that replace wider ones

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: upgrade_rules
-short_description: Internal. Private. Return the policy rules that an upgrade needs for a cluster's mounts
+short_description: Internal. Private. Return the policy rules for a cluster's mounts and namespaces
 description:
   - Internal. Its options and results are private, and may change in any version.
-  - The playbook C(policies) adds these rules to the policy C(holdfast-upgrade). They reach no secret.
+  - The playbook C(policies) adds these rules to C(holdfast-upgrade) and C(holdfast-status). They reach no secret.
 author:
   - The holdfast developers (@holdfast)
 extends_documentation_fragment:
@@ -27,10 +27,16 @@ EXAMPLES = r"""
 
 RETURN = r"""
 rules:
-  description: The rules in HCL.
+  description: The rules for C(holdfast-upgrade), in HCL.
   returned: success
   type: str
   sample: ""
+status_rules:
+  description: Private. The rules for C(holdfast-status), in HCL.
+  returned: success
+  type: str
+  sample: ""
+  version_added: 0.12.0
 """
 
 from ansible.module_utils.basic import AnsibleModule
@@ -42,12 +48,13 @@ from ..module_utils._cluster.contents.reader import Reader
 
 def run(module: AnsibleModule) -> dict[str, object]:
     with Reader(module_base.cluster_of(module).leader()) as reader:
-        return {"changed": False, "rules": policy_rules(reader)}
+        rules = policy_rules(reader)
+    return {"changed": False, "rules": rules.upgrade, "status_rules": rules.status}
 
 
 def main() -> None:
     module = module_base.api_module({})
-    module_base.run(module, run, assumed={"changed": False, "rules": ""})
+    module_base.run(module, run, assumed={"changed": False, "rules": "", "status_rules": ""})
 
 
 if __name__ == "__main__":

@@ -45,7 +45,9 @@ def ship_policies(server):
     run_module(snapshot_token.main, server.options(state="role"))
     run_module(snapshot_token.main, server.options(host="n1", policy=texts["snapshot"]))
     texts["members"] += (FILES / "snapshot_role.hcl").read_text()
-    texts["upgrade"] += run_module(upgrade_rules.main, server.options())["rules"]
+    added = run_module(upgrade_rules.main, server.options())
+    texts["upgrade"] += added["rules"]
+    texts["status"] += added["status_rules"]
     for name, text in texts.items():
         server.call(f"{ACL}holdfast-{name}", policy=text)
 

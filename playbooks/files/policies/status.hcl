@@ -67,3 +67,5 @@ path "sys/quotas/rate-limit/*" {
 path "holdfast/snapshot" {
   capabilities = ["read"]
 }
+
+# The playbook policies adds the rules for the mounts, seals and CRLs of other namespaces.

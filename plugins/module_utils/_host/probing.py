@@ -28,7 +28,7 @@ class Check:
     """A probe that has failed or was not possible.
 
     - `of`: the server or path that `subject` belongs to, as in "the log of n1".
-    - `denied_path`: the API path that the token may not read. `namespace`: where, unless it is the root namespace.
+    - `denied_path`: the API path that the token may not read.
     """
 
     subject: str
@@ -36,7 +36,6 @@ class Check:
     of: str = ""
     kind: Kind = ""
     denied_path: str = ""
-    namespace: str = ""
 
     def __str__(self) -> str:
         subject = f"{self.subject} of {self.of}" if self.of else self.subject
@@ -56,13 +55,13 @@ class Probes:
         self.not_checked: list[Check] = []
 
     @contextlib.contextmanager
-    def attempt(self, subject: str, of: str = "", kind: Kind = "", namespace: str = "") -> t.Iterator[None]:
+    def attempt(self, subject: str, of: str = "", kind: Kind = "") -> t.Iterator[None]:
         """Record any error of the block, and continue after it."""
         try:
             yield
         except Forbidden as exc:
             path = exc.url.partition("/v1/")[2].partition("?")[0]
-            self.not_checked.append(dataclasses.replace(denied(subject, path, of), kind=kind, namespace=namespace))
+            self.not_checked.append(dataclasses.replace(denied(subject, path, of), kind=kind))
         except HiddenFiles as exc:
             self.not_checked.append(Check(subject, str(exc), of, "hidden_files"))
         except (PermissionError, MissingLibrary, NotPossible) as exc:

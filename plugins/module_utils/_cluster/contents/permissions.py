@@ -2,7 +2,7 @@
 # Simplified BSD License (see LICENSES/BSD-2-Clause.txt or https://opensource.org/licenses/BSD-2-Clause)
 # SPDX-License-Identifier: BSD-2-Clause
 
-"""The policy rules that the search for differences needs for a cluster's mounts and namespaces.
+"""The policy rules that an upgrade and `status` need for a cluster's mounts and namespaces.
 
 Each rule names its mount. A wildcard such as `+/config` would also match the secrets of a KV version 1 mount.
 """
@@ -29,29 +29,50 @@ BY_KIND: t.Mapping[str, t.Mapping[str, t.Sequence[str]]] = {
     "auth/cert": {"{namespace}{mount}config": READ, **LEASES},
     "auth/kubernetes": LEASES,
 }
-# The file of the policy has these rules for the root namespace.
+# The files of the two policies have these rules for the root namespace.
 IN_NAMESPACE = {
     "sys/mounts": READ,
     "sys/auth": READ,
     "sys/namespaces": LIST,
+    "sys/namespaces/+/seal-status": READ,
     "sys/policies/acl/*": FOLDER,
     "identity/entity/id/*": FOLDER,
     "identity/group/id/*": FOLDER,
     "identity/oidc/client": LIST,
+}
+FOR_STATUS = {
+    "sys/mounts": READ,
+    "sys/auth": READ,
+    "sys/namespaces": LIST,
+    "sys/namespaces/+/seal-status": READ,
+    "auth/+/crls/*": FOLDER,
 }
 # These count while their paths are unused, so that a mount which is added there later needs no new policy.
 USUAL_MOUNTS = {"secret/": "kv2", "pki/": "pki", "ssh/": "ssh"}
 _WILDCARD = re.compile(r"[*+]|\{\{")
 
 
-def policy_rules(reader: Source) -> str:
-    """Return the rules in HCL. What the token may not see gets none."""
+class AddedRules(t.NamedTuple):
+    """The rules in HCL that complete the policies holdfast-upgrade and holdfast-status."""
+
+    upgrade: str
+    status: str
+
+
+def policy_rules(reader: Source) -> AddedRules:
+    """Return the rules for a cluster. What the token may not see gets none."""
     tree = namespaces.walk(reader.keys, skips=lambda path: bool(_WILDCARD.search(path)))
-    rules: dict[str, t.Sequence[str]] = {}
+    upgrade: dict[str, t.Sequence[str]] = {}
+    status: dict[str, t.Sequence[str]] = {}
     for namespace in tree.paths:
-        rules.update({namespace + path: capabilities for path, capabilities in IN_NAMESPACE.items()})
+        upgrade.update({namespace + path: capabilities for path, capabilities in IN_NAMESPACE.items()})
+        status.update({namespace + path: capabilities for path, capabilities in FOR_STATUS.items()})
     for namespace in tree.serving:
-        rules.update(_rules_for_mounts(reader, namespace, tree.paths))
+        upgrade.update(_rules_for_mounts(reader, namespace, tree.paths))
+    return AddedRules(_as_hcl(upgrade), _as_hcl(status))
+
+
+def _as_hcl(rules: t.Mapping[str, t.Sequence[str]]) -> str:
     blocks = []
     for path, capabilities in sorted(rules.items()):
         label = json.dumps(path, ensure_ascii=False)

@@ -23,7 +23,7 @@ SELF_CONTAINED = ("", "generic", "kmip", "kv", "kv-v1", "kv-v2", "pki", "ssh", "
 PLUGIN_PREFIX = re.compile(r"^(vault|openbao)-plugin-secrets-")
 UNREADABLE = (
     "no given key decrypts their entries in the mount table, and they are only in the snapshot or this token cannot "
-    "list them (the policy holdfast-status can, outside namespaces)"
+    "list them (the policy holdfast-status can)"
 )
 EFFECTS = (
     "The server revokes each lease that has expired in the snapshot, even if it was renewed since, and so drops users "

@@ -42,7 +42,14 @@ IN_SOME_DEFAULTS: Rules = {
 VAULTS_CEILING: Rules = dict.fromkeys(
     ("agent-registry/registration/entity_id/{{identity.entity.id}}", "policy/default", "policy/default-ceiling"), READ
 )
-UPGRADE = "holdfast-upgrade"
+# The rules that the playbook policies adds, as templates of their paths.
+ADDED_RULES: t.Mapping[str, Rules] = {
+    "holdfast-status": {"{namespace}" + path: rule for path, rule in permissions.FOR_STATUS.items()},
+    "holdfast-upgrade": {
+        **{"{namespace}" + path: rule for path, rule in permissions.IN_NAMESPACE.items()},
+        **{path: rule for rules in permissions.BY_KIND.values() for path, rule in rules.items()},
+    },
+}
 SHIPPED_REMEDY = "the playbook policies writes it again"
 OTHER_SETTING = "(a setting beside its capabilities)"
 
@@ -54,7 +61,7 @@ class Original:
     required: Rules
     optional: Rules = dataclasses.field(default_factory=dict)
     remedy: str = "declare it, or undo the change"
-    has_rules_for_mounts: bool = False
+    templates: Rules = dataclasses.field(default_factory=dict)
 
     def differences(self, text: str, table: mounts.Table) -> list[str]:
         """Return the paths whose rules a policy has added, changed or lost."""
@@ -67,8 +74,7 @@ class Original:
             capabilities = set(stored.get(path, ()))
             required = set(self.required.get(path, ()))
             allowed = {*required, *self.optional.get(path, ())}
-            if self.has_rules_for_mounts:
-                allowed.update(_for_upgrades(path, table))
+            allowed.update(_added(path, self.templates, table))
             if not (capabilities and required <= capabilities <= allowed):
                 paths.append(path)
         return paths
@@ -94,7 +100,7 @@ def shipped() -> dict[str, Original]:
     originals = {}
     for name, rules in SHIPPED.items():
         optional = ROLE_RULES if name == "holdfast-members" else {}
-        originals[name] = Original(rules, optional, SHIPPED_REMEDY, name == UPGRADE)
+        originals[name] = Original(rules, optional, SHIPPED_REMEDY, ADDED_RULES.get(name, {}))
     return originals
 
 
@@ -103,15 +109,10 @@ def printed(text: str) -> Original:
     return Original({}, rules_in(text), "store it as it is printed now, or declare it")
 
 
-def _for_upgrades(path: str, table: mounts.Table) -> t.Iterator[str]:
+def _added(path: str, templates: Rules, table: mounts.Table) -> t.Iterator[str]:
     """Yield what the playbook policies may have granted on a path, for the mounts and namespaces of that time."""
-    if objects.is_secret(Entry(path), table):
+    if not templates or objects.is_secret(Entry(path), table):
         return
-    templates: dict[str, t.Sequence[str]] = {}
-    for pattern in permissions.IN_NAMESPACE:
-        templates["{namespace}" + pattern] = permissions.IN_NAMESPACE[pattern]
-    for rules in permissions.BY_KIND.values():
-        templates.update(rules)
     folder = r"([^*+{]+/)"
     for template, capabilities in templates.items():
         escaped = re.escape(template).replace(r"\{namespace\}", f"{folder}?").replace(r"\{mount\}", folder)

@@ -36,7 +36,7 @@ def examine(leader: Client, is_holdfast: bool, mount_probe: MountProbe, probes: 
     ]
     crls: list[LoginCrl] = []
     for namespace, mount in mounts:
-        with probes.attempt(f"{mount}crls", of=namespace, namespace=namespace):
+        with probes.attempt(f"{mount}crls", of=namespace):
             client = in_namespace(leader, namespace) if namespace else leader
             try:
                 in_metrics = _from_metrics(leader, mount) if is_holdfast else []

@@ -79,7 +79,7 @@ class MountProbe:
         namespace = leader.settings.namespace or ""
         types = {}
         for subject, table, prefix in TABLES:
-            with self._probes.attempt(subject, of=namespace, namespace=namespace):
+            with self._probes.attempt(subject, of=namespace):
                 for path, mount in _read(leader, table).items():
                     if not path.endswith("/"):
                         continue
@@ -123,7 +123,7 @@ class MountProbe:
 
     def _listing(self, namespace: str) -> t.ContextManager[None]:
         if namespace:
-            return self._probes.attempt(f"the namespaces in {namespace}", namespace=namespace)
+            return self._probes.attempt(f"the namespaces in {namespace}")
         return self._probes.attempt("the namespaces", kind="namespace_seal")
 
     def _children(self, leader: Client, namespace: str) -> list[str]:

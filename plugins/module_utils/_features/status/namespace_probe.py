@@ -18,18 +18,15 @@ from ..._http.client import Client
 from .evidence import Observation
 from .mounts import MountProbe, in_namespace, with_short_retries
 
-FIRST_VERSION = (2, 6)
-
 
 def examine(observed: Observation, leader: Node, client: Client, mounts: MountProbe, probes: Probes) -> Observation:
     """Add the seals of the namespaces that the probe of the mounts has listed."""
-    if leader.product != OPENBAO.name or version_numbers(leader.version) < FIRST_VERSION:
+    if leader.product != OPENBAO.name or version_numbers(leader.version) < namespaces.FIRST_WITH_SEALS:
         return observed
     own_seals = {}
     unread = list(mounts.namespaces)
     for path in mounts.namespaces:
-        parent, _name = namespaces.split(path)
-        with probes.attempt("the seal", of=path, kind="namespace_seal", namespace=parent):
+        with probes.attempt("the seal", of=path, kind="namespace_seal"):
             is_sealed = _is_sealed(with_short_retries(client), path)
             if is_sealed is not None:
                 own_seals[path] = is_sealed

@@ -10,7 +10,6 @@ from ....module_utils._base.errors import NothingChanged
 from ....module_utils._base.products import version_numbers
 from ....module_utils._base.results import Preflight
 from ....module_utils._cluster import namespaces
-from ....module_utils._features.status import namespace_probe
 from ..._plan.modules import RunModule, raft_info
 from ..._plan.run_inputs import RunInputs
 
@@ -26,7 +25,7 @@ def check_namespaces(inputs: RunInputs, run_module: RunModule, preflight: Prefli
     postponed = preflight["postponed_restarts"]
     inspections = [inputs.registered(host).inspection for host in inputs.play_hosts if host not in postponed]
     gaining = [inspection for inspection in inspections if inspection.get("gains_standby_default")]
-    can_have_seals = any(version_numbers(version) >= namespace_probe.FIRST_VERSION for version in preflight["versions"])
+    can_have_seals = any(version_numbers(version) >= namespaces.FIRST_WITH_SEALS for version in preflight["versions"])
     # Without a leader, such namespaces are sealed already, and the run may be the repair.
     if not (gaining and can_have_seals and preflight["has_leader"]):
         return

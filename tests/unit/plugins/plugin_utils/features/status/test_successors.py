@@ -312,25 +312,25 @@ def probe_namespaces(denied_path):
 
 
 @pytest.mark.parametrize(
-    ("denied_path", "subject", "is_reported", "names_policies"),
+    ("denied_path", "subject", "is_reported"),
     [
-        ("sys/namespaces", "the namespaces", True, True),
-        ("sys/namespaces/team/seal-status", "the seal of team/", True, True),
-        # No shipped policy reaches into a namespace. Only status names its mounts.
-        ("team/sys/namespaces/web/seal-status", "the seal of team/web/", True, False),
-        ("team/sys/mounts", "the secrets engines of team/", False, False),
-        ("team/sys/namespaces", "the namespaces in team/", False, False),
+        ("sys/namespaces", "the namespaces", True),
+        ("sys/namespaces/team/seal-status", "the seal of team/", True),
+        ("team/sys/namespaces/web/seal-status", "the seal of team/web/", True),
+        # Only status names a namespace's mounts.
+        ("team/sys/mounts", "the secrets engines of team/", False),
+        ("team/sys/namespaces", "the namespaces in team/", False),
     ],
 )
-def test_namespaces_that_the_token_cannot_see_cause_no_warning(denied_path, subject, is_reported, names_policies):
+def test_namespaces_that_the_token_cannot_see_cause_no_warning(denied_path, subject, is_reported):
     (check,) = probe_namespaces(denied_path)
     assert str(check).startswith(f"{subject}: the token may not read")
     run = Run("rolling_restart", {"audit_devices": {}, "has_all_seals": False, "not_checked": [check]}, {}).prepare()
     assert not run.warnings
     report = "\n".join(run.show()["summary"])
     assert (f"not checked: {check}" in report) == is_reported
-    assert report.count("playbook policies") == names_policies
-    assert len(not_checked_lines([check])) == 1 + names_policies
+    assert report.count("playbook policies") == is_reported
+    assert len(not_checked_lines([check])) == 2  # The playbook policies adds rules for each namespace.
 
 
 @pytest.mark.parametrize(
