@@ -75,8 +75,7 @@ from ..module_utils._base.errors import RaftError, Refused, os_error_as
 from ..module_utils._base.text import grouped, shortened
 from ..module_utils._cluster import module_base
 from ..module_utils._cluster.contents.reader import Reader
-from ..module_utils._features.export_config import document
-from ..module_utils._features.export_config.reading import Reading
+from ..module_utils._features.export_config import cluster, document
 
 MAX_LISTED_PATHS = 5
 
@@ -102,7 +101,7 @@ def run(module: AnsibleModule) -> dict[str, t.Any]:
     path = os.path.realpath(module.params["path"])
     before = _earlier_export(path)
     with Reader(module_base.cluster_of(module).leader()) as reader:
-        export = Reading(reader).take()
+        export = cluster.take(reader)
     text = document.render(export)
     if text != before and not module.check_mode:
         with os_error_as(RaftError, f"{path} cannot be written"):

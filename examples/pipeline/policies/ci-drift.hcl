@@ -23,6 +23,7 @@ path "identity/oidc/scope/" { capabilities = ["list"] }
 
 path "sys/config/auditing/request-headers"      { capabilities = ["read", "sudo"] }
 path "sys/config/cors"                          { capabilities = ["read", "sudo"] }
+path "sys/namespaces/"                          { capabilities = ["list"] }
 path "sys/policies/password/"                   { capabilities = ["list"] }
 path "sys/quotas/config"                        { capabilities = ["read"] }
 path "sys/quotas/rate-limit/"                   { capabilities = ["list"] }

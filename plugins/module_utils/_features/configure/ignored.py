@@ -37,4 +37,4 @@ class Ignored:
 
     def has(self, path: str) -> bool:
         """Return whether an object, or everything in a folder, is ignored."""
-        return f"{self.namespace}{path.rstrip('/')}/".startswith(self.starts)
+        return f"{(self.namespace + path).rstrip('/')}/".startswith(self.starts)

@@ -88,10 +88,7 @@ class Namespace:
                         f"{NAMESPACES}{name} is absent, but other entries are in that namespace; remove them"
                     )
                 continue
-            parent_path = (client.settings.namespace or "").strip("/")
-            child_path = f"{parent_path}/{name}".lstrip("/")
-            settings = dataclasses.replace(client.settings, namespace=child_path)
-            child = Namespace(Client(client.url, settings), self._waiter, part)
+            child = Namespace(client.below(name), self._waiter, part)
             self._children[name] = child
             with _naming(name):
                 child_changes = child._plan() if name in existing else _all_new(part)
@@ -130,6 +127,10 @@ class Namespace:
             own_needs.append(permissions.Need(NAMESPACES + name, ["read"], permissions.READING_POLICY))
             for need in child.needs(of_mounts, f"{prefix}{name}/"):
                 own_needs.append(need._replace(path=f"{name}/{need.path}"))
+        for name, is_present in _declared_namespaces(own).items():
+            if is_present and name not in children:  # Only the drift report looks into one without entries.
+                needs = of_mounts(f"{prefix}{name}/", {})
+                own_needs += [need._replace(path=f"{name}/{need.path}") for need in needs]
         return own_needs
 
     def write(self) -> None:

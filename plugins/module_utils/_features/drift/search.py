@@ -13,6 +13,8 @@ import typing as t
 
 from ..._base.errors import RaftError
 from ..._base.mount_types import type_of
+from ..._base.products import OPENBAO
+from ..._cluster import namespaces
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import POLICIES, Unreadable, policy_names
 from ..._cluster.lists import IncompleteList
@@ -22,7 +24,8 @@ from ..configure.entries import Entry, Fields
 from ..configure.ignored import Ignored
 from ..configure.namespaces import Namespace
 from ..configure.path_help import PathHelp
-from ..export_config.contents import Contents
+from ..configure.run import Run
+from ..export_config.contents import Contents, Declarations
 from ..migrate.tables import Listing
 from ..snapshot import token_role
 from . import fields, originals, watched
@@ -35,30 +38,89 @@ ADVICE = "holdfast_config_show_policies prints the rules, and holdfast_config_dr
 
 
 def find(job: Namespace, ignored: Ignored, printed_policies: PrintedPolicies) -> list[Drift]:
-    """Return the drift of all namespaces that have entries. `printed_policies` returns their texts by name."""
-    items = []
-    for namespace, run in job.runs().items():
-        if not mounts.sees_all(run.client):
-            raise RaftError(
-                f"this token cannot see all mounts, to find drift; give it read on {namespace}sys/mounts and "
-                f"{namespace}sys/auth"
-            )
-        table, comparisons = run.current_state()
-        own_items = fields.of_mounts(run.client, run.entries, table)
-        own_items += fields.of_objects(run.client, comparisons, table)
-        with Reader(Client(run.client.url, run.client.settings)) as reader:
-            search = Search(reader, run.entries, table, ignored.within(namespace))
-            own_items += search.take(printed_policies)
-        items += [dataclasses.replace(item, path=namespace + item.path) for item in own_items]
+    """Return the drift of all namespaces. `printed_policies` returns their texts by name."""
+    runs = job.runs()
+    declared = {prefix + entry.path: entry for prefix, run in runs.items() for entry in run.entries}
+    root = Client(runs[""].client.url, runs[""].client.settings)
+
+    def is_left_out(namespace: str) -> bool:
+        entry = declared.get(namespaces.endpoint(namespace))
+        is_delegated = namespace not in runs and ignored.has(namespaces.endpoint(namespace))
+        return is_delegated or ignored.has(namespace) or bool(entry and not entry.present)
+
+    declarations = Declarations()
+    with Reader(root) as reader:
+        tree, items = _find_namespaces(reader, is_left_out)
+        items += _in_namespace(reader, "", runs[""], ignored, declarations, printed_policies)
+    unnamed = [path for path in tree.paths if namespaces.endpoint(path) not in declared]
+    items += [Drift(namespaces.endpoint(path), NO_ENTRY) for path in unnamed]
+    for namespace in sorted({*tree.serving, *runs} - {""}):
+        if not is_left_out(namespace):
+            with Reader(root.below(namespace)) as reader:
+                items += _in_namespace(reader, namespace, runs.get(namespace), ignored, declarations, printed_policies)
+    # The report already names the whole of a namespace that has no entry, and no printed policy reaches into it.
+    unknown = tuple(path for path in unnamed if path not in runs)
+    items = [item for item in items if item.kind != UNREADABLE or not f"{item.path}/".startswith(unknown)]
     return [item for item in items if not ignored.has(item.path)]
+
+
+def _find_namespaces(reader: Reader, skips: t.Callable[[str], bool]) -> tuple[namespaces.Tree, list[Drift]]:
+    """Return the namespaces, and an item for each place that may hide others."""
+    items = []
+
+    def keys(folder: str) -> list[str]:
+        try:
+            return reader.keys(folder)
+        except IncompleteList as exc:
+            items.append(Drift(folder.rstrip("/"), UNREADABLE, note=str(exc)))
+            return []
+
+    tree = namespaces.walk(keys, skips) if reader.product == OPENBAO.name.lower() else namespaces.Tree()
+    for namespace in tree.denied:
+        folder = namespace + namespaces.FOLDER
+        items.append(Drift(folder.rstrip("/"), UNREADABLE, note=f"this token may not list {folder}; {ADVICE}"))
+    items += [Drift(path.rstrip("/"), UNREADABLE, note="the namespace is sealed or locked") for path in tree.sealed]
+    return tree, items
+
+
+def _in_namespace(
+    reader: Reader,
+    namespace: str,
+    run: Run | None,
+    ignored: Ignored,
+    declarations: Declarations,
+    printed_policies: PrintedPolicies,
+) -> list[Drift]:
+    """Return the drift of one namespace, with whole paths. `run` is None if the namespace has no entries."""
+    if not mounts.sees_all(reader.leader):
+        needed = f"read on {namespace}sys/mounts and {namespace}sys/auth"
+        if run:
+            raise RaftError(f"this token cannot see all mounts, to find drift; give it {needed}")
+        return [Drift(namespace.rstrip("/"), UNREADABLE, note=f"this token lacks {needed}; {ADVICE}")]
+    entries = run.entries if run else []
+    if run:
+        table, comparisons = run.current_state()
+        items = fields.of_mounts(run.client, entries, table) + fields.of_objects(run.client, comparisons, table)
+    else:
+        table = mounts.read_table(reader.leader)
+        items = fields.of_mounts(reader.leader, entries, table)
+    items += Search(reader, entries, table, ignored.within(namespace), declarations).take(printed_policies)
+    return [dataclasses.replace(item, path=namespace + item.path) for item in items]
 
 
 class Search:
     """One search for the objects without an entry, in the namespace that has the mounts of `table`."""
 
-    def __init__(self, reader: Reader, entries: t.Sequence[Entry], table: mounts.Table, ignored: Ignored) -> None:
+    def __init__(
+        self,
+        reader: Reader,
+        entries: t.Sequence[Entry],
+        table: mounts.Table,
+        ignored: Ignored,
+        declarations: Declarations,
+    ) -> None:
         self._reader = reader
-        self._contents = Contents(reader)
+        self._contents = Contents(reader, declarations)
         self._entries = {entry.path: entry for entry in entries}
         self._table = table
         self._ignored = ignored

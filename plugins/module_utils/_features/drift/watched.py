@@ -13,6 +13,7 @@ from __future__ import annotations
 import typing as t
 
 from ..._base.mount_types import type_of
+from ..._cluster import namespaces
 from ..configure import defaults, mounts, objects, pruning
 from ..configure.entries import POLICIES, Fields
 from ..configure.ignored import Ignored
@@ -35,7 +36,6 @@ DECLARED = {
     "transit": ("cache-config",),
 }
 WITH_SUBFOLDERS = ("auth/kerberos", "auth/ldap", "auth/radius", "ldap")  # Their names may have slashes.
-ONLY_IN_ROOT = ("sys/config/", "sys/quotas/")
 PRINCIPALS = ("entity", "group")
 HEADERS = objects.HEADERS.rstrip("/")
 OWN_MOUNTS: mounts.Table = {
@@ -59,7 +59,7 @@ def routes(prefix: str, mount: Fields, ignored: Ignored, is_root: bool) -> list[
     watched_routes = []
     for route in (*candidates, *DECLARED.get(family, ())):
         path = prefix + route.format("")
-        is_missing = not is_root and path.startswith(ONLY_IN_ROOT)
+        is_missing = not is_root and path.startswith(tables.ONLY_IN_ROOT)
         if not (is_missing or f"{family}/{route}" in tables.LEFT_OUT or ignored.has(path)):
             watched_routes.append(route)
     return watched_routes
@@ -80,6 +80,11 @@ def needs(ignored: Ignored, namespace: str, table: mounts.Table) -> t.Iterator[N
     """Yield the permissions for a namespace with these mounts. Roles and users are only listed, and not read."""
     ignored = ignored.within(namespace)
     is_root = not namespace
+    if not ignored.has(""):
+        yield Need("sys/mounts", ["read"])
+        yield Need("sys/auth", ["read"])
+    if not ignored.has(namespaces.FOLDER):
+        yield Need(namespaces.FOLDER, ["list"])
     for prefix, mount in with_root_types(table).items():
         if WILDCARD.search(prefix):
             continue

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import dataclasses
 import functools
 import typing as t
 
@@ -38,13 +39,24 @@ def is_read_elsewhere(prefix: str, listing: Listing) -> bool:
     return is_principal or not listing.entry or path == objects.HEADERS.rstrip("/") or path in tables.SYSTEM_SETTINGS
 
 
+@dataclasses.dataclass
+class Declarations:
+    """The fields that mounts have declared so far. Asking is slow, so all namespaces share the responses.
+
+    `schemas` is by the type of mount. `writable` has the default of each field that can be written, by route.
+    """
+
+    schemas: dict[str, schema.Schema] = dataclasses.field(default_factory=dict)
+    writable: dict[str, Fields] = dataclasses.field(default_factory=dict)
+
+
 class Contents:
     """The objects that `reader` finds. All methods raise Unreadable if its token may not read them."""
 
-    def __init__(self, reader: Reader) -> None:
+    def __init__(self, reader: Reader, declarations: Declarations) -> None:
         self._reader = reader
-        self._schemas: dict[str, schema.Schema] = {}  # By the type of mount.
-        self._writable: dict[str, Fields] = {}  # The default of each field that can be written, by route.
+        self._schemas = declarations.schemas
+        self._writable = declarations.writable
 
     def listings(self, prefix: str, mount: Fields) -> list[Listing]:
         """Return the kinds of objects in a mount, in an order in which they can be written."""

@@ -12,7 +12,7 @@ import functools
 import typing as t
 
 from ..._base import ansible_yaml, kv
-from ..._base.mount_types import type_of
+from ..._base.mount_types import as_in_root, type_of
 from ..._cluster.backup import record as snapshots
 from ..._cluster.contents.reader import Reader
 from ..._cluster.contents.source import Unreadable, mounts_of, policy_names
@@ -21,7 +21,7 @@ from ..configure.entries import POLICIES, Entry, Fields, texts_in
 from ..migrate.tables import Listing
 from ..snapshot import token_role
 from . import principals, references, tables
-from .contents import Contents, known_listings
+from .contents import Contents, Declarations, known_listings
 
 GROUP_ID = "identity.groups.ids."
 UI_HEADERS = "sys/config/ui/headers/"
@@ -42,17 +42,18 @@ class Export:
 
 
 class Reading:
-    """One reading of a cluster.
+    """One reading of a namespace, or of a cluster that has none. `children` are the namespaces below it.
 
     It fails if the token may not read something, because the export would look complete.
     """
 
-    def __init__(self, reader: Reader) -> None:
+    def __init__(self, reader: Reader, declarations: Declarations, children: t.Sequence[str] = ()) -> None:
         self._reader = reader
+        self._is_root = not reader.leader.settings.namespace
         self._export = Export()
-        self._table = mounts_of(reader)
-        self._targets = references.Targets()
-        self._contents = Contents(reader)
+        self._table = {prefix: as_in_root(mount) for prefix, mount in mounts_of(reader).items()}
+        self._targets = references.Targets(namespaces=list(children))
+        self._contents = Contents(reader, declarations)
 
     def take(self) -> Export:
         """Return the configuration, in an order in which an empty cluster accepts it."""
@@ -72,8 +73,9 @@ class Reading:
         for prefix, mount in table.items():
             self._objects(prefix, mount)
         export.entries += principals.read(self._contents, self._table, export.left_out, self._targets)
-        self._beside_mounts()
-        self._system_settings()
+        if self._is_root:
+            self._beside_mounts()
+            self._system_settings()
         self._resolve_references()
         for entry in export.entries:
             if obstacle := _why_not_an_entry(entry):
@@ -122,7 +124,7 @@ class Reading:
         paths = [f"{POLICIES}/{name}" for name in names]
         policies = self._reader.each(self._reader.get, paths)
         for name, path, policy in zip(names, paths, policies):
-            if name.startswith(pruning.OWN_PREFIX):
+            if self._is_root and name.startswith(pruning.OWN_PREFIX):
                 self._export.left_out[path] = "the playbooks write it"
             elif not str(policy.get("expiration") or "0001").startswith("0001"):
                 self._export.left_out[path] = "it expires"
@@ -138,6 +140,8 @@ class Reading:
         elif known_listings(prefix, mount) is None and kind not in defaults.ALWAYS_MOUNTED:
             self._export.left_out[prefix] = f"the contents of a mount of the type {kind} are not exported"
         for listing in self._contents.listings(prefix, mount):
+            if not self._is_root and (prefix + listing.entry).startswith(tables.ONLY_IN_ROOT):
+                continue
             paths = self._contents.paths(prefix, listing)
             read = functools.partial(self._contents.read, listing)
             for path, actual in zip(paths, self._reader.each(read, paths)):
@@ -154,7 +158,7 @@ class Reading:
                 export.left_out[path] = "the server keeps only its serial numbers; declare the CRL, or they can log in"
         if not actual:
             return
-        if path == token_role.PATH:
+        if self._is_root and path == token_role.PATH:
             export.left_out[path] = "the playbooks write it"
             return
         if route in tables.LEFT_OUT:
@@ -186,10 +190,6 @@ class Reading:
             export.entries.append(Entry(path, header))
         for name in self._reader.get("sys/audit"):
             export.left_out[f"sys/audit/{name}"] = "declare it in holdfast_audit"
-        if self._reader.product == "openbao" or "+ent" in self._reader.version:
-            for name in self._reader.keys("sys/namespaces/"):
-                export.left_out[f"sys/namespaces/{name}"] = "namespaces are not exported"
-                self._targets.namespaces.append(name)
 
 
 def _why_not_an_entry(entry: Entry) -> str:

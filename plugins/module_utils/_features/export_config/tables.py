@@ -33,6 +33,7 @@ LEFT_OUT = {
 # Secrets that an object may have without showing it. It is exported, and the secret is listed.
 MAY_HAVE = {"kubernetes/config": "service_account_jwt", "auth/approle/role/{}": "its role ID and secret IDs"}
 LOGIN_CRL = "auth/cert/crls/{}"  # It is exported only if it has a URL.
+ONLY_IN_ROOT = ("sys/config/", "sys/quotas/")  # Other namespaces do not serve these.
 # Settings that cannot be read, by the type of their mount.
 UNREADABLE = {"rabbitmq": "config/connection"}
 # Settings below sys/, with the defaults that no server declares.
