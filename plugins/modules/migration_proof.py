@@ -127,7 +127,7 @@ known_secrets:
   sample: {count: 120, large: [kv/app/hosts]}
   version_added: 0.5.0
 settings_only:
-  description: The mounts whose settings were compared, but not their contents.
+  description: The mounts whose settings were compared, but not their contents, and the sealed namespaces.
   returned: when the cluster was read
   type: list
   elements: str
@@ -199,7 +199,7 @@ def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
         "the old cluster cannot be read completely",
         "Nothing was recorded. Use a root token, and look up any other error in the server's log",
         counts=dict(collections.Counter(item.kind for item in inventory.items)),
-        settings_only=inventory.settings_only,
+        settings_only=[*inventory.settings_only, *inventory.sealed],
     )
     inventory.canaries = Canaries(reader.leader, module.params["run_id"]).exist()
     inventory.own_token = api_token.renewable_accessor(reader.leader)
@@ -244,7 +244,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
         advice,
         changed=bool(comparison.stale_tokens),
         counts=dict(comparison.counts),
-        settings_only=sorted(set(old.settings_only) & set(new.settings_only)),
+        settings_only=sorted({*old.sealed, *new.sealed} | (set(old.settings_only) & set(new.settings_only))),
         not_compared=dict(comparison.excused),
         fields_not_compared=accepted,
     )

@@ -12,13 +12,13 @@ import typing as t
 from ..._base import hcl, kv
 from ..._base.errors import Forbidden
 from ..._base.products import version_numbers
-from ..._cluster import capabilities, lists, plugin_catalog
+from ..._cluster import capabilities, lists, namespaces, plugin_catalog
 from ..._cluster import token as api_token
 from ..._cluster.audit import masked
 from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Server
 from ..._cluster.contents.reader import Reader
-from ..._cluster.contents.source import POLICIES, Json, Unreadable, mounts_of, policy_names
+from ..._cluster.contents.source import POLICIES, InNamespace, Json, Unreadable, mounts_of, policy_names
 from . import findings, openbao_fields, tables
 from .differences import Differences
 from .inventory import Survey
@@ -110,21 +110,27 @@ class Check:
         mounts = mounts_of(reader)
         policies = policy_names(reader)
         self._server(seal)
+        parts = self._namespaces()
         if (reader.product, self._to) == ("vault", "openbao"):
             self._plugins()
             self._policies(self._texts(policies))
-            self._mounts(mounts)
+            self._mounts({"": mounts})
             self._settings()
         elif self._types and self._to == "openbao" == reader.product:
-            self._mounts(mounts)
+            self._mounts({"": mounts, **parts})
         if reader.product != self._to:
             self._lockouts()
-        self._issuers()
+        for namespace in ("", *parts):
+            self._issuers(namespace)
         entries = [finding.entry(self._accepted_findings) for finding in self._findings]
-        moving = {path: mount for path, mount in mounts.items() if path not in self._staying}
-        secret_names = self._secret_names(moving, known_secrets)
-        secret_count = known_secrets["count"] if known_secrets else sum(map(len, secret_names.values()))
-        differences = self._differences(moving, policies, secret_names)
+        differences, moves = self._examine("", mounts, policies, known_secrets)
+        for namespace, table in parts.items():
+            part, counts = self._examine(namespace, table, policy_names(InNamespace(reader, namespace)), known_secrets)
+            differences.include(namespace, part)
+            moves = {name: count + counts[name] for name, count in moves.items()}
+        if known_secrets:
+            moves["secrets"] = known_secrets["count"]
+        differences.conclude(reader.leader)
         entries += differences.findings
         self._notes += differences.notes
         self._refusals += differences.refusals
@@ -136,7 +142,7 @@ class Check:
             "from": {"product": reader.product, "version": reader.version},
             "to": self._to,
             "seal": seal.get("type"),
-            "moves": self._moves(moving, policies, secret_count),
+            "moves": moves,
             "left_behind": self._left_behind,
             "findings": entries,
             "accepted": self._accepted_findings,
@@ -208,18 +214,41 @@ class Check:
         texts = self._reader.each(lambda name: self._reader.get(POLICIES + name)["policy"], names)
         return dict(zip(names, texts))
 
-    def _differences(
-        self, moving: t.Mapping[str, Json], policies: t.Sequence[str], secret_names: t.Mapping[str, t.Sequence[str]]
-    ) -> Differences:
-        """Apply the table of differences. In a move with a conversion, the converter does most of that."""
-        differences = Differences(self._reader, Server(self._to, self._to_version), moving, self._accepted)
-        source = self._reader.product
-        if source == self._to or (source, self._to) == ("vault", "openbao"):
-            differences.examine_policies(policies, self._staying)
+    def _namespaces(self) -> dict[str, dict[str, Json]]:
+        """Return the mounts of each namespace whose contents move, which they do only between two OpenBao clusters."""
+        if not self._to == self._reader.product == "openbao":
+            return {}
+        tree = namespaces.walk(self._reader.keys)
+        for error in tree.denied.values():
+            raise error
+        if tree.sealed:
+            self._notes.append(f"Sealed or locked, and therefore not checked: {namespaces.describe(tree.sealed)}.")
+        return {namespace: mounts_of(InNamespace(self._reader, namespace)) for namespace in tree.serving[1:]}
+
+    def _examine(
+        self, namespace: str, mounts: t.Mapping[str, Json], policies: t.Sequence[str], known_secrets: Json | None
+    ) -> tuple[Differences, dict[str, int]]:
+        """Apply the table of differences to a namespace, and count what moves.
+
+        In a move with a conversion, the converter finds most differences.
+        """
+        reader = InNamespace(self._reader, namespace)
+        staying = {path[len(namespace) :] for path in self._staying if path.startswith(namespace)}
+        moving = {path: mount for path, mount in mounts.items() if path not in staying}
+        secret_names = self._secret_names(namespace, moving, known_secrets)
+        differences = Differences(reader, Server(self._to, self._to_version), moving, self._accepted)
+        if reader.product == self._to or (reader.product, self._to) == ("vault", "openbao"):
+            differences.examine_policies(policies, staying)
             differences.examine_mounts()
         differences.examine_sizes(secret_names)
-        differences.conclude()
-        return differences
+        engines = [path for path in moving if not path.startswith("auth/")]
+        return differences, {
+            "mounts": len(engines),
+            "auth_methods": len(moving) - len(engines),
+            "policies": len(policies),
+            "secrets": sum(map(len, secret_names.values())),
+            "tokens": len(reader.keys("auth/token/accessors/")),
+        }
 
     def _policies(self, texts: t.Mapping[str, str]) -> None:
         for name, text in texts.items():
@@ -229,24 +258,28 @@ class Check:
                     "request of its tokens. Remove it from the policy."
                 )
 
-    def _mounts(self, mounts: t.Mapping[str, Json]) -> None:
-        for path, mount in sorted(mounts.items()):
-            family, noun = ("auth", "auth method") if path.startswith("auth/") else ("secret", "secrets engine")
-            if mount["type"] in tables.OWN_MOUNTS:
-                self._unused.append(path)
-            elif self._lacks(family, plugin_catalog.plugin_name(mount), mount):
-                what = f"OpenBao has no {noun} of the type {mount['type']}."
-                self._left_behind.append({"name": path, "what": what, "accepted": path.strip("/") in self._accepted})
-            elif mount["type"] == "database":
-                self._connections(path)
-            elif mount["type"] == "transit" and self._reader.product != self._to:
-                self._transit_keys(path)
+    def _mounts(self, tables_by_namespace: t.Mapping[str, t.Mapping[str, Json]]) -> None:
+        for namespace, mounts in tables_by_namespace.items():
+            for path, mount in sorted(mounts.items()):
+                self._mount(namespace + path, path.startswith("auth/"), mount)
         if names := [entry["name"] for entry in self._left_behind if not entry["accepted"]]:
             self._consents.append(f"OpenBao cannot serve {', '.join(names)}{findings.ACCEPT}.")
         if unused := sorted(self._accepted - rows.NAMES - {name.strip("/") for name in self._staying}):
             self._notes.append(
                 f"leave_behind has no effect on {', '.join(unused)}: only what OpenBao cannot serve stays behind."
             )
+
+    def _mount(self, path: str, is_auth: bool, mount: Json) -> None:
+        family, noun = ("auth", "auth method") if is_auth else ("secret", "secrets engine")
+        if mount["type"] in tables.OWN_MOUNTS:
+            self._unused.append(path)
+        elif self._lacks(family, plugin_catalog.plugin_name(mount), mount):
+            what = f"OpenBao has no {noun} of the type {mount['type']}."
+            self._left_behind.append({"name": path, "what": what, "accepted": path.strip("/") in self._accepted})
+        elif mount["type"] == "database":
+            self._connections(path)
+        elif mount["type"] == "transit" and self._reader.product != self._to:
+            self._transit_keys(path)
 
     def _lacks(self, kind: str, name: str, mount: Json) -> bool:
         """Return whether the new cluster lacks the plugin of a mount or a database connection."""
@@ -293,20 +326,20 @@ class Check:
                 f"Users who are locked out after failed logins may be able to log in again after the move: {locked}."
             )
 
-    def _issuers(self) -> None:
+    def _issuers(self, namespace: str) -> None:
         """Note the tokens whose issuer is the server's address, which the move changes."""
         if "holdfast" in (self._reader.product, self._to):
             return
-        used = [kind for kind in ("role", "client") if self._reader.keys(f"identity/oidc/{kind}/")]
-        if "role" in used and not self._reader.get("identity/oidc/config").get("issuer"):
+        used = [kind for kind in ("role", "client") if self._reader.keys(f"{namespace}identity/oidc/{kind}/")]
+        if "role" in used and not self._reader.get(f"{namespace}identity/oidc/config").get("issuer"):
             self._notes.append(
                 "Identity tokens will have the new cluster's address as their iss, which relying parties may reject. "
-                "To keep it, set issuer in identity/oidc/config before the move."
+                f"To keep it, set issuer in {namespace}identity/oidc/config before the move."
             )
         if "client" in used:
             self._notes.append(
                 "An OIDC provider without an issuer will have the new cluster's address as its iss. To keep it, set "
-                "issuer in identity/oidc/provider/NAME before the move."
+                f"issuer in {namespace}identity/oidc/provider/NAME before the move."
             )
 
     def _optional(self, path: str) -> Json:
@@ -323,25 +356,18 @@ class Check:
     def _staying(self) -> set[str]:
         return {*self._unused, *(entry["name"] for entry in self._left_behind)}
 
-    def _secret_names(self, moving: t.Mapping[str, Json], known_secrets: Json | None) -> dict[str, list[str]]:
+    def _secret_names(
+        self, namespace: str, moving: t.Mapping[str, Json], known_secrets: Json | None
+    ) -> dict[str, list[str]]:
         """Return the names of the secrets in each KV mount that the target may not store again."""
         names = {}
         for path, mount in moving.items():
             if mount["type"] not in kv.ENGINES or path.startswith("auth/"):
                 continue
+            whole = namespace + path
             if known_secrets:
-                names[path] = [name[len(path) :] for name in known_secrets["large"] if name.startswith(path)]
+                names[path] = [name[len(whole) :] for name in known_secrets["large"] if name.startswith(whole)]
             else:
-                root = f"{path}metadata/" if kv.version(mount) == 2 else path
+                root = f"{whole}metadata/" if kv.version(mount) == 2 else whole
                 names[path] = self._reader.walk(root, self._reader.keys)
         return names
-
-    def _moves(self, moving: t.Collection[str], policies: t.Sequence[str], secret_count: int) -> dict[str, int]:
-        engines = [path for path in moving if not path.startswith("auth/")]
-        return {
-            "mounts": len(engines),
-            "auth_methods": len(moving) - len(engines),
-            "policies": len(policies),
-            "secrets": secret_count,
-            "tokens": len(self._reader.keys("auth/token/accessors/")),
-        }

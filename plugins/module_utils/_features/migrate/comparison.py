@@ -118,6 +118,7 @@ class Comparison:
         self.stale_tokens: list[str] = []
         self._logins = Logins(old)
         self._own_token = old.own_token
+        self._sealed = (*old.sealed, *new.sealed)
         self._expired_children = self._logins.expired_with_parents(new, now)
         self._changed_policies: set[str] = set()
         kinds = {item.kind for inventory in (old, new) for item in inventory.items}
@@ -154,7 +155,7 @@ class Comparison:
             return
         self.findings += item_findings
         if item_findings and item.kind == "policy":
-            self._changed_policies.add(item.name[len(POLICIES) :])
+            self._changed_policies.add(item.name.replace(POLICIES, "", 1))
         if fields := [finding.field for finding in item_findings if finding.name not in self._expected.accepted]:
             self.differences.append(difference(item.kind, item.name, problem or f"differs in {', '.join(fields)}"))
         elif item_findings:
@@ -182,6 +183,8 @@ class Comparison:
         source, target = self._products
         if self._expected.leaves(item) or (new is None and self._expected.drops(item)):
             return "left behind"
+        if not (old and new) and self._is_behind_a_seal(item):
+            return "in a sealed namespace"
         if any(item.kind in tables.LACKS_KINDS[product] for product in self._products):
             return "unknown to one product"
         if item.name in self._expected.replaced and new:
@@ -195,6 +198,11 @@ class Comparison:
         if old and old.name in self._expired_children:
             return "expired with a parent"
         return "expired" if old and self._has_expired(old, WHOLE) else ""
+
+    def _is_behind_a_seal(self, item: Item) -> bool:
+        """Return whether one side could not see an object. A move seals each namespace that has its own seal."""
+        path = item.owner if item.kind == "token" else item.name
+        return any(path.startswith(namespace) and path != namespace for namespace in self._sealed)
 
     def _has_expired(self, item: Item, field: str) -> bool:
         return field in item.expires and item.expires[field] <= self._now

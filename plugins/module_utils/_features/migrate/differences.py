@@ -14,8 +14,8 @@ from ..._cluster.behaviour import rows
 from ..._cluster.behaviour.model import Difference, Outcome, Server, Store, beyond_table
 from ..._cluster.contents import templates
 from ..._cluster.contents.affected import AffectedObjects, listed
-from ..._cluster.contents.reader import Reader
-from ..._cluster.contents.source import POLICIES, Json, Unreadable
+from ..._cluster.contents.source import POLICIES, Json, Source, Unreadable
+from ..._http.client import Client
 from . import tables
 
 
@@ -25,10 +25,8 @@ class Differences(AffectedObjects):
     After `conclude`, the lists `findings`, `refusals`, `notes` and `settings` have the entries for the report.
     """
 
-    _reader: Reader
-
     def __init__(
-        self, reader: Reader, target: Server, mounts: t.Mapping[str, Json], accepted: t.Collection[str]
+        self, reader: Source, target: Server, mounts: t.Mapping[str, Json], accepted: t.Collection[str]
     ) -> None:
         super().__init__(reader, target, mounts)
         self._accepted = accepted
@@ -63,7 +61,14 @@ class Differences(AffectedObjects):
                     f"{self._target} ignores. Change the policy, or remove that setting."
                 )
 
-    def conclude(self) -> None:
+    def include(self, namespace: str, part: Differences) -> None:
+        """Add what the search of a namespace has found."""
+        for row, paths in part.affected.items():
+            self.affected.setdefault(row, set()).update(namespace + path for path in paths)
+        self._uncertain |= part._uncertain
+        self.refusals += [f"In the namespace {namespace}: {refusal}" for refusal in part.refusals]
+
+    def conclude(self, leader: Client) -> None:
         """Turn the affected objects into the entries for the report."""
         consents: dict[str, list[str]] = {}
         for row in rows.TABLE:
@@ -71,7 +76,7 @@ class Differences(AffectedObjects):
             if not paths:
                 continue
             outcome = row.outcome(self._source, self._target)
-            if isinstance(outcome, Store) and not self._can_store(row):
+            if isinstance(outcome, Store) and not self._can_store(leader, row):
                 outcome = Outcome.CONSENT
             text = row.describe(self._source, self._target, paths, outcome)
             if outcome is Outcome.CONSENT:
@@ -87,12 +92,12 @@ class Differences(AffectedObjects):
             self.findings.append({"name": name, "what": " ".join(texts), "accepted": name in self._accepted})
         self.notes += beyond_table(self._source, self._target)
 
-    def _can_store(self, row: Difference) -> bool:
+    def _can_store(self, leader: Client, row: Difference) -> bool:
         """Return whether a row's setting is wanted, and the run's token, which moves with the data, can write it."""
         if row.name in self._accepted or row in self._uncertain:
             return False
         try:
-            return capabilities.check(self._reader.leader, dict.fromkeys(self.affected[row], ("patch",)))
+            return capabilities.check(leader, dict.fromkeys(self.affected[row], ("patch",)))
         except Forbidden:
             return False
 

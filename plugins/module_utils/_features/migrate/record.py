@@ -97,6 +97,7 @@ class Inventory:
     """All objects of a cluster.
 
     `settings_only` names the mounts whose contents were not read. `declared` has the fields of each route.
+    `sealed` names the namespaces that were sealed or locked.
 
     `samples` has what its transit keys have made; see key_samples.py. `limited_roles` are the AppRoles whose secret IDs
     have limited uses. `began` and `ended` are the server's times of the reading.
@@ -123,6 +124,7 @@ class Inventory:
     renewed: list[str] = dataclasses.field(default_factory=list)
     lapsed: list[str] = dataclasses.field(default_factory=list)
     own_token: str = ""
+    sealed: list[str] = dataclasses.field(default_factory=list)
 
 
 class Hasher:

@@ -12,9 +12,9 @@ import typing as t
 from ..._base import server_texts
 from ..._base.errors import ApiError, Forbidden, NotFound
 from ..._base.mount_types import type_of
-from ..._cluster import plugin_catalog
+from ..._cluster import namespaces, plugin_catalog
 from ..._cluster.contents.reader import Reader
-from ..._cluster.contents.source import Json, mounts_of
+from ..._cluster.contents.source import InNamespace, Json, mounts_of
 from . import schema
 from .inventory import look_up
 
@@ -35,13 +35,27 @@ STATIC_ROLES = {"database": "static-roles/", "ldap": "static-role/"}
 
 
 def contents(reader: Reader) -> list[str]:
-    """Return the mounts and policies that neither the server nor the playbooks have created for their own use."""
+    """Return the mounts, policies and namespaces that neither the server nor the playbooks have created."""
     policies = []
     for name in reader.keys("sys/policies/acl"):
         if name not in BUILT_IN_POLICIES and not name.startswith("holdfast-"):
             policies.append(f"policy {name}")
     mounts = [path for path in mounts_of(reader) if path not in BUILT_IN_MOUNTS]
-    return mounts + policies
+    return mounts + policies + [f"namespace {path}" for path in _namespaces(reader).paths]
+
+
+def _namespaces(reader: Reader) -> namespaces.Tree:
+    tree = namespaces.walk(reader.keys) if reader.product == "openbao" else namespaces.Tree([""])
+    for error in tree.denied.values():
+        raise error
+    return tree
+
+
+def all_mounts(reader: Reader) -> t.Iterator[tuple[str, str, Json]]:
+    """Yield the namespace, path and settings of each mount. Nothing changes in a sealed namespace."""
+    for namespace in _namespaces(reader).serving:
+        for path, mount in mounts_of(InNamespace(reader, namespace)).items():
+            yield namespace, path, mount
 
 
 def plugin_types(reader: Reader) -> dict[str, list[str]]:
@@ -126,8 +140,9 @@ def _letters(name: str) -> str:
 def rotations(reader: Reader) -> dict[str, str]:
     """Return the time at which the password of each static role was last changed, by the role's path."""
     paths = []
-    for path, mount in mounts_of(reader).items():
+    for namespace, path, mount in all_mounts(reader):
         if folder := STATIC_ROLES.get(type_of(path, mount)):
-            paths += [path + folder + name for name in reader.walk(path + folder, reader.keys)]
+            folder = namespace + path + folder
+            paths += [folder + name for name in reader.walk(folder, reader.keys)]
     roles = reader.each(reader.get, paths)
     return {path: str(role.get("last_vault_rotation")) for path, role in zip(paths, roles)}

@@ -24,7 +24,7 @@ from . import activity, rules, server_work
 from .audit import AuditMove
 from .clusters import Clusters, token_of
 from .plan import MigrationPlan
-from .trial import OpenCopy, Trial
+from .trial import OpenCopy, Trial, describe_not_compared
 
 
 class Examination:
@@ -148,6 +148,8 @@ class Examination:
             self._refusals.append(f"{self._target} has failed on a copy of the old cluster's data: {exc}")
             return report
         self._notes.append(note)
+        if trial.not_compared:
+            self._notes.append(describe_not_compared(trial.not_compared))
         new_entries = [difference.entry(report["accepted"]) for difference in differences]
         entries = {entry["name"]: entry for entry in (*report["findings"], *new_entries)}
         used = {*entries, *activity.LOSSES}

@@ -11,7 +11,7 @@ import typing as t
 from ....module_utils._base import kv, progress
 from ....module_utils._cluster import module_base
 from ....module_utils._cluster.contents.reader import Reader
-from ....module_utils._cluster.contents.source import Json, mounts_of
+from ....module_utils._cluster.contents.source import Json
 from ....module_utils._cluster.module_base import Caller
 from ....module_utils._features.migrate import target, tls12
 
@@ -44,13 +44,13 @@ def read_rotations(caller: Caller) -> dict[str, str]:
 def tidy_copy(caller: Caller, remove: t.Collection[str], settings: t.Sequence[Json]) -> None:
     """Write the `changed_settings` of a report that have a value, and remove the mounts that were left behind."""
     with _reader(caller) as reader:
-        removed = [path for path in mounts_of(reader) if path in remove]
+        removed = [(prefix, path) for prefix, path, _mount in target.all_mounts(reader) if prefix + path in remove]
         for setting in target.missing_settings(reader, settings):
             reader.leader.patch(kv.quoted(setting["name"]), {setting["field"]: setting["value"]})
             progress.record(f"set {setting['field']} in {setting['name']}")
-        for path in removed:
-            reader.leader.delete(target.table_entry(path))
-            progress.record(f"removed {path}")
+        for prefix, path in removed:
+            reader.leader.delete(kv.quoted(prefix + target.table_entry(path)))
+            progress.record(f"removed {prefix}{path}")
 
 
 def revoke_jobs(caller: Caller, hosts: t.Iterable[str]) -> None:

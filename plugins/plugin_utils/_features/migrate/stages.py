@@ -40,7 +40,7 @@ from . import activity, record, rules, server_work
 from .clusters import Clusters, token_of
 from .examination import Examination, converts, merged
 from .plan import MigrationPlan
-from .trial import OpenCopy
+from .trial import OpenCopy, describe_not_compared
 
 NEWER_DATA = "It may have newer data than the copy. Return to it with holdfast_back=true"
 SNAPSHOT_ATTEMPTS = 3
@@ -496,7 +496,7 @@ def describe_proof(proof: ModuleResult) -> list[str]:
     if proof["not_compared"]:
         lines.append(f"not compared ({counted(proof['not_compared'])})")
     if proof["settings_only"]:
-        lines.append(f"not compared, so test them yourself: the contents of {', '.join(proof['settings_only'])}")
+        lines.append(describe_not_compared(proof["settings_only"]))
     return lines
 
 

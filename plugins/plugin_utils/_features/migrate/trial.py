@@ -38,6 +38,7 @@ class Trial:
     It takes the old cluster's inventory at once, so create it before the snapshot.
 
     `report` is the result of migration_check, and `token` has the options for the new cluster's token.
+    `not_compared` has the mounts and namespaces whose contents the proof will not compare.
     """
 
     def __init__(self, clusters: Clusters, directory: str, report: Report, token: Options) -> None:
@@ -48,6 +49,7 @@ class Trial:
         self._target = str(report["to"])
         self.known_secrets: Options = self._record(_all_accepted(report))["known_secrets"]
         self._old = record.load(self._path)
+        self.not_compared = {*self._old.settings_only, *self._old.sealed}
         self.notes = activity.notes(self._old, report)
 
     def compare(self, open_copy: OpenCopy, snapshot: str, report: Report) -> tuple[list[Finding], str]:
@@ -67,7 +69,9 @@ class Trial:
             result = open_copy(self._clusters, snapshot, task)
         except Refused as exc:
             return self._compare_declarations(expected, str(exc))
-        comparison = Comparison(self._old, record.unpack(result["inventory"]), expected, time.time())
+        copy = record.unpack(result["inventory"])
+        self.not_compared.update(copy.sealed)
+        comparison = Comparison(self._old, copy, expected, time.time())
         broken = {path: reason for path, reason in result["unreadable"].items() if not path.startswith(AUDIT)}
         # The converter changes these settings to keep a behaviour.
         converted = expected.accepted - set(report["accepted"])
@@ -102,7 +106,7 @@ class Trial:
         skipped = list(report.get("remove_after") or ())
         for mount in mounts:
             has_suspects = any(finding.path.startswith(mount) for finding in suspects)
-            if not has_suspects and mount != "identity/":
+            if not has_suspects and not mount.endswith("identity/"):
                 skipped.append(mount)
         self._record({**report, "remove_after": skipped})
         current = record.load(self._path)
@@ -122,6 +126,10 @@ class Trial:
         return self._clusters.on_old(
             "migration_proof", state="recorded", path=self._path, run_id="trial", hash_key=self._key, report=report
         )
+
+
+def describe_not_compared(paths: t.Iterable[str]) -> str:
+    return f"not compared, so test them yourself: the contents of {', '.join(sorted(paths))}"
 
 
 def _all_accepted(report: Report) -> Report:

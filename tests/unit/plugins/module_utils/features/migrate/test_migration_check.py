@@ -347,9 +347,9 @@ def test_the_audit_files_are_listed():
     assert checked({"sys/audit": devices})["audit_files"] == ["/log/a", "/log/b"]
 
 
-def surveyed(changes, left_behind=(), **server):
+def surveyed(changes, left_behind=(), other_products=(), **server):
     with Vault(changes, **server) as vault:
-        survey = Survey(vault, Hasher("key"), [vault.product], left_behind)
+        survey = Survey(vault, Hasher("key"), [vault.product, *other_products], left_behind)
         return survey.take(), sorted(survey.unreadable)
 
 
@@ -527,7 +527,7 @@ def test_what_differs_between_two_vaults(old, new, report, different):
 
 def test_what_the_proof_cannot_compare_is_named():
     old = surveyed({**CEILING, **mounted("aws/", "aws")})[0]
-    new = surveyed({**NAMESPACE, **mounted("aws/", "aws")}, **OPENBAO)[0]
+    new = surveyed({**NAMESPACE, **mounted("aws/", "aws")}, other_products=["vault"], **OPENBAO)[0]
     comparison = Comparison(old, new, Expected(), NOW)
     assert [entry["name"] for entry in comparison.differences] == ["team/"]
     assert (comparison.excused, new.settings_only) == ({"built in": 1}, ["aws/", "team/"])
