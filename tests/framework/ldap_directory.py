@@ -17,15 +17,16 @@ SUFFIX = "o=team"
 
 
 @contextlib.contextmanager
-def ldap_directory(home: pathlib.Path, user: str, password: str) -> t.Iterator[dict[str, str]]:
-    """Run the server, and give the settings of an auth method that uses it."""
+def ldap_directory(home: pathlib.Path, user: str, password: str, more_entries: str = "") -> t.Iterator[dict[str, str]]:
+    """Run the server, and give the settings of an auth method that uses it. `more_entries` is LDIF."""
     (home / "data").mkdir(parents=True)
     configuration = home / "slapd.conf"
     lines = ["include /etc/ldap/schema/core.schema", "database ldif", f"suffix {SUFFIX}", f"directory {home}/data"]
     configuration.write_text("\n".join([*lines, ""]))
     organization = f"dn: {SUFFIX}\nobjectClass: organization\n"
     person = f"dn: cn={user},{SUFFIX}\nobjectClass: person\nsn: {user}\nuserPassword: {password}\n"
-    subprocess.run(["slapadd", "-f", configuration], input=f"{organization}\n{person}", text=True, check=True)
+    entries = "\n".join([organization, person, more_entries])
+    subprocess.run(["slapadd", "-f", configuration], input=entries, text=True, check=True)
 
     port, reservation = reserve_ports(PORTS, offsets=(0,))
     url = f"ldap://127.0.0.1:{port}"
