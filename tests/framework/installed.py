@@ -37,7 +37,9 @@ class Run(t.NamedTuple):
 class Installed:
     """Three unmanaged servers whose node IDs differ from their inventory host names."""
 
-    def __init__(self, place: pathlib.Path, seal: dict[str, t.Any] | None = None) -> None:
+    def __init__(
+        self, place: pathlib.Path, seal: dict[str, t.Any] | None = None, settings: dict[str, t.Any] | None = None
+    ) -> None:
         self.place, self.program = place, os.environ["BAO_BIN"]
         self.hosts = {f"vault{number}": f"sec-{number}" for number in (1, 2, 3)}
         self._servers = {
@@ -60,6 +62,7 @@ class Installed:
         for server in self._servers.values():
             if seal:
                 server.configuration["seal"] = seal
+            server.configuration.update(settings or {})
             server.write_files()
         inventory = {
             host: {

@@ -9,7 +9,7 @@ import shutil
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from framework import ROOT
+from framework import ROOT, namespaces
 from framework.installed import Installed
 from framework.oracle import Mismatch, Oracle
 from framework.products import IS_VAULT, LIVE
@@ -66,8 +66,8 @@ class Restorable(Installed):
 
 
 @contextlib.contextmanager
-def running(directory, seal=None):
-    cluster = Restorable(directory, seal)
+def running(directory, seal=None, settings=None):
+    cluster = Restorable(directory, seal, settings)
     try:
         cluster.prepare()
         yield cluster
@@ -94,6 +94,22 @@ def test_unseal_keys(tmp_path):
             del cluster.servers[stopped]
             cluster.succeeds("restore")
         assert cluster.restart_count() == 1
+
+
+@only_openbao
+def test_standbys_that_forward_reads_are_restarted_if_a_namespace_has_other_keys(tmp_path):
+    with running(tmp_path, settings={"disable_standby_reads": True}) as cluster:
+        leader = cluster.servers[cluster.leader()]
+        key = namespaces.create(leader, "team/", has_seal=True)
+        leader.call("team/kv/a", value="saved")
+        run_module(raft_snapshot.main, {**cluster.options, "path": cluster.snapshot})
+        leader.call("team/sys/rotate")
+        (tmp_path / "token").write_text(cluster.narrow_token)
+        cluster.succeeds("restore")
+        assert cluster.restart_count() == 2
+        assert namespaces.is_sealed(leader, "team/")
+        namespaces.unseal(leader, "team/", key)
+        assert leader.read("team/kv/a") == {"value": "saved"}
 
 
 @only_openbao
