@@ -15,6 +15,7 @@ from framework.sequence_teams import LOGINS
 USER = "ann"  # The user of framework.login.
 DECLARED_POLICIES = "sys/policies/acl/declared-"
 RECOVERED_SECRETS = "oracle-kv/recovered-"
+RECOVERED_NAMESPACE = "outer/inner/"
 PLUGIN_MOUNT = "directory"
 
 
@@ -72,6 +73,7 @@ class Access:
 
         # The manual describes these in words.
         own_paths = {"configure": [f"{DECLARED_POLICIES}*"], "recover_secrets": [f"{RECOVERED_SECRETS}*"]}
+        own_paths["recover_secrets"].append(f"{RECOVERED_NAMESPACE}{RECOVERED_SECRETS}*")
         for namespace in plugin_namespaces:
             paths = [f"sys/mounts/auth/{PLUGIN_MOUNT}/tune", "sys/plugins/reload/backend"]
             own_paths.setdefault("upgrade", []).extend(namespace + path for path in paths)

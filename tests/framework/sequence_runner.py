@@ -18,7 +18,7 @@ import typing as t
 from framework import sequence_checks, sequence_features, sequence_settings
 from framework.oracle import KV, LAG, LATEST, Oracle
 from framework.processes import FAST
-from framework.sequence_access import DECLARED_POLICIES, RECOVERED_SECRETS, Access
+from framework.sequence_access import DECLARED_POLICIES, RECOVERED_NAMESPACE, RECOVERED_SECRETS, Access
 from framework.sequence_backups import Backups, State
 from framework.sequence_controller import CLUSTER_PORT, HOSTS, RETIRED, Controller, Result, Task, Variables
 from framework.sequence_mistakes import Mishap, Surroundings
@@ -267,7 +267,8 @@ class Sequence:
         self.perform(Task("drill", {"holdfast_snapshot_file": self.backups.download()}))
 
     def recover_secrets(self) -> None:
-        path = f"{RECOVERED_SECRETS}{self.number}"
+        namespace = RECOVERED_NAMESPACE if "namespaces" in self.team.features else ""
+        path = f"{namespace}{RECOVERED_SECRETS}{self.number}"
         self.servers.leader().call(path, value=path)
         variables = {"holdfast_snapshot_file": self.backups.download(), "holdfast_items": [path]}
         self.servers.leader().call(path, "DELETE")
