@@ -90,6 +90,7 @@ async def test_one_refusal_logs_every_other_spelling(site: Site, caplog: pytest.
     logged = [vars(record)["fields"] for record in records]
     assert [(line["name"], line["stored_name"]) for line in logged] == [("Main", "main"), ("Admins", "admins")]
     assert all("-case-sensitive-alias=false" in record.message for record in records)
+    assert "your own group last" in records[1].message
     await site.post(f"identity/group-alias/id/{logged[1]['alias_id']}", name="Admins")
     assert await site.policies("ann", "Admins") == ["admin"]
 
