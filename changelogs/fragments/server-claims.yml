@@ -4,7 +4,7 @@ breaking_changes:
     node - a login is refused if one of its groups differs only in case from an alias, because it would lack that
     group's denials. Before the upgrade, spell each group's alias as its provider does, or tune the mount to
     ``case_sensitive_alias=false``.
-  - node - a ``deny`` rule applies if the value of its template is empty.
+  - node - a rule whose template has an empty value keeps its denials, and hides wider rules.
   - node - a ``DELETE`` with a final slash is refused outside ``sys/`` and ``auth/``. Leave the slash out.
   - node - for a path with a final slash, ``sys/capabilities`` names no capability that its request would be denied.
 bugfixes:

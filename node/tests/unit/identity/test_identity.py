@@ -157,6 +157,17 @@ async def test_a_templated_deny_counts_if_its_value_is_empty(site: Site, path: s
     assert (await site.reads(token), await site.reads(other)) == (left, EVERYTHING)
 
 
+@pytest.mark.parametrize(("path", "statuses"), [("kv/ann/%s*", [403, 403, 204]), ("kv/%s*", [403, 204, 403])])
+async def test_a_narrower_rule_restricts_if_its_value_is_empty(site: Site, path: str, statuses: list[int]) -> None:
+    writes = 'capabilities = ["create", "update"]'
+    narrower = path % "{{identity.entity.metadata.part}}"
+    rule = f'path "{narrower}" {{\n{writes}\ndenied_parameters = {{admin = []}}\n}}'
+    await site.policy("own", f'path "kv/*" {{ {writes} }}\n{rule}')
+    token, _ = await site.user("ann", metadata={"part": ""})
+    requests = [("kv/ann/a", "admin"), ("kv/ann/a", "other"), ("kv/bob/a", "admin")]
+    assert [(await site.node.call("POST", secret, {key: "1"}, token))[0] for secret, key in requests] == statuses
+
+
 async def test_an_empty_value_is_no_name_in_a_role(site: Site) -> None:
     await site.policy("own", 'path "pki/issue/own" { capabilities = ["update"] }')
     await site.post("sys/mounts/pki", type="pki")

@@ -33,16 +33,20 @@ def unknown(path: str) -> list[str]:
 def expanded(rule: Rule, values: Mapping[str, str], paths: Paths) -> Rule | None:
     """Return a templated rule for one entity, or None if it does not apply to that entity.
 
-    A value that could reach another entity's paths grants nothing, but still denies.
+    A value that could reach another entity's paths grants nothing, but still denies. With an empty one, the rule also
+    keeps its restrictions and hides wider rules, as it would on OpenBao and Vault.
     """
     used = names(rule.path)
     if any(name not in values for name in used):
         return None
-    grants = rule.permission.capabilities - {"deny"}
-    if grants and not all(_may_grant(values[name], slashes=rule.slashes) for name in used):
-        return None
+    permission = rule.permission
+    unusable = [values[name] for name in used if not _may_grant(values[name], slashes=rule.slashes)]
+    if unusable and permission.capabilities - {"deny"}:
+        if any(unusable):
+            return None
+        permission = replace(permission, capabilities=frozenset(), allowed={})
     path = _TEMPLATE.sub(lambda found: values[found[1].strip()], rule.path)
-    return replace(rule, path=paths.canonical(path, final_slash=rule.prefix), templated=False)
+    return replace(rule, path=paths.canonical(path, final_slash=rule.prefix), permission=permission, templated=False)
 
 
 def _may_grant(value: str, *, slashes: bool) -> bool:
