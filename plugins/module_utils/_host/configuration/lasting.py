@@ -95,15 +95,18 @@ def inferred(installed: ConfigFile, wanted: ConfigFile, environment: t.Collectio
     plain_items = installed.plain_items
     generated = [item for item in installed.items if item not in plain_items]
     lost_items = {item.name for item in generated} - {item.name for item in wanted.items}
+    setup = plugins.PluginSetup.of(generated)
+    listeners = [item for item in generated if item.name == "listener"]
+    has_own_blocks = len(listeners) > 1 or len(setup.declarations) > len(setup.managed)
     is_lost = {
         AUDIT: "audit" in lost_items,
         "holdfast_environment": bool(set(environment) - {"BAO_PG_CONNECTION_URL"}),
         "holdfast_node_ha_storage_settings": loses_setting_in("ha_storage"),
         "holdfast_node_hcl": bool(plain_items),
         "holdfast_node_listener_settings": loses_setting_in("listener"),
-        "holdfast_node_settings": bool(lost_items - OWN_SETTINGS),
+        "holdfast_node_settings": has_own_blocks or bool(lost_items - OWN_SETTINGS),
         "holdfast_node_storage_settings": loses_setting_in("storage"),
-        "holdfast_plugins": bool(plugins.PluginSetup.of(generated).managed),
+        "holdfast_plugins": bool(setup.managed),
     }
     return {name for name in is_lost if is_lost[name]}
 

@@ -60,6 +60,22 @@ def test_only_an_empty_value_removes_a_setting(tmp_path, name, has_record):
     assert not host.run("configured")["changed"]
 
 
+@pytest.mark.parametrize(
+    "settings",
+    [
+        {"listener": {"tcp": [{"address": "127.0.0.1:9101", "tls_disable": True}]}},
+        {"plugin": {"secret": {"aws": {"command": "aws", "version": "v0.1.0"}}}},
+    ],
+    ids=["listener", "plugin"],
+)
+def test_a_server_without_a_record_keeps_a_block_of_a_type_that_the_role_writes_too(tmp_path, settings):
+    host = Host(tmp_path)
+    host.run("configured", _given=defining(**{SETTINGS: True}), settings=settings)
+    store_data(tmp_path / "data", OWN)
+    remove_record(host)
+    assert_refused(host, f"set `{SETTINGS}: ", ("present", "planned"))
+
+
 def test_the_record_needs_no_restart_and_no_reload(tmp_path):
     host = installed(tmp_path, SETTINGS, "present")
     files = files_of(host)
