@@ -48,7 +48,7 @@ def plan_check(inputs: RunInputs, nodes: t.Mapping[str, Node]) -> Plan:
             "sealed": [host for host, node in wanted.items() if node.initialized and node.sealed],
             "unsealed": [host for host, node in wanted.items() if not node.sealed],
             "serving": [host for host, node in wanted.items() if not _status_error(host, node)],
-            "seal_type": seal.seal_type,
+            "seal_type": seal.seal_type or seal_migration.configured_seal(inputs),
             "seal_migrates": seal.migrates,
         },
     }

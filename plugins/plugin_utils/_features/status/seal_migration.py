@@ -32,7 +32,12 @@ def state_of(nodes: t.Iterable[Node]) -> SealState:
 
 def old_seal(inputs: RunInputs, plan: Plan) -> str:
     """Return the type of the seal before the run, from the servers or else from their configuration, or ""."""
-    return plan["before"].get("seal_type") or _common_seal(inputs, "configured")
+    return plan["before"].get("seal_type") or configured_seal(inputs)
+
+
+def configured_seal(inputs: RunInputs) -> str:
+    """Return the seal in the hosts' configuration at their last inspection, or "". A restart inspects them again."""
+    return _common_seal(inputs, "configured")
 
 
 def predicted_seal(inputs: RunInputs, plan: Plan) -> str:

@@ -72,6 +72,18 @@ def test_the_standbys_restart_again_after_a_migration_to_unseal_keys(playbook, p
     assert plan.get("restarting_again", []) == again
 
 
+@pytest.mark.parametrize(
+    ("running", "variables", "again"),
+    [(False, {}, ALL), (False, {"holdfast_restart": False}, []), (True, {}, [])],
+)
+def test_stopped_servers_restart_again_after_a_migration_to_unseal_keys(running, variables, again):
+    seal = {"configured": {"transit": {"disabled": False}}, "wanted": {"transit": {"disabled": True}}}
+    inspection = {**host(version=OLD, running=running)["_holdfast_node_seen"], "seal": seal}
+    hosts = {name: {"_holdfast_node_seen": inspection} for name in ALL}
+    plan = planned("build", hosts, {"product": "Vault", "has_leader": False, "restarting": []}, **variables)
+    assert plan.get("restarting_again", []) == again
+
+
 @pytest.mark.parametrize("playbook", ["build", "upgrade", "grow", "rolling_restart"])
 def test_no_other_build_starts_beside_servers_with_an_old_format(playbook):
     hosts = dict.fromkeys(ALL, host("0.9.0-aa", "0.9.0-bb", server="holdfast"))

@@ -60,6 +60,12 @@ def test_whether_a_migration_has_ended(before, registered, after, has_ended):
     assert seal_migration.has_ended(inputs, plan, state) == has_ended
 
 
+def test_the_old_seal_of_stopped_servers_is_known_after_their_restart():
+    _inputs, plan = begin("build", DEAD, registered=inspected(STATIC, LEFT))
+    restarted, _plan = begin("build", HEALTHY, registered=inspected(LEFT, LEFT))
+    assert seal_migration.old_seal(restarted, plan) == "static"
+
+
 def report(playbook, summary, registered, restarting=tuple(NAMES), **variables):
     """Return the lines about the seal and the snapshot job, and the next steps."""
     registered = {"_hf_summary": {"made_at": float("inf"), **summary}, **registered}
