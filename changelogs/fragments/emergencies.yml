@@ -1,8 +1,8 @@
 ---
 bugfixes:
   - >-
-    build, rolling_restart - after a migration to unseal keys, the former standbys of OpenBao and Vault restart once
-    more. They could save no snapshot as the leader.
+    build, rolling_restart - after a migration to unseal keys, the servers of OpenBao and Vault restart once
+    more. Most could save no snapshot as the leader.
   - recover_quorum - a dry run that plans a recovery no longer says that nothing would change.
 breaking_changes:
   - >-

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 ---
-# After a migration to unseal keys, OpenBao and Vault need one more restart of the servers that were unsealed before it.
+# After a migration to unseal keys, OpenBao and Vault need one more restart of each server.
 - name: Load the unseal keys after the seal migration, one server at a time
   hosts: "{{ lookup('holdfast.raft.cluster_hosts', holdfast_group | default('', true), planned='restarting_again') }}"
   strategy: linear

@@ -53,19 +53,18 @@ def _undoable(inputs: RunInputs, restarting: t.Sequence[str]) -> list[str]:
 
 
 def after_migration(inputs: RunInputs, preflight: Preflight, restarting: t.Sequence[str]) -> BuildPlan:
-    """Plan a second restart of the servers that are unsealed before a migration to unseal keys has ended.
+    """Plan one more restart of all servers after a migration to unseal keys.
 
     On OpenBao and Vault, only the one that migrates keeps the new seal's key. Another leader could save no snapshot.
     """
     is_affected = preflight["product"] != HOLDFAST.name and seal_migration.returns_to_unseal_keys(inputs)
-    if not is_affected or inputs.check_mode:
-        return {}
     hosts = [host for host in inputs.wanted if host in inputs.play_hosts and host not in preflight["joining"]]
+    if not is_affected or len(hosts) < 2 or inputs.check_mode:
+        return {}
     if restarting:
-        return {"restarting_again": [host for host in hosts if host != restarting[-1]]}
-    # Stopped servers are unsealed together, so it is unknown which of them migrates.
+        return {"restarting_again": hosts}
     all_stopped = not any(inputs.registered(host).inspection.get("running") for host in hosts)
-    starts_cluster = inputs.playbook.builds and all_stopped and len(hosts) > 1 and not preflight["has_leader"]
+    starts_cluster = inputs.playbook.builds and all_stopped and not preflight["has_leader"]
     may_restart = inputs.variables.flag("holdfast_restart", True) and not inputs.leave_sealed
     return {"restarting_again": hosts} if starts_cluster and may_restart else {}
 

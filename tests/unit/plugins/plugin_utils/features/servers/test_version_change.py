@@ -60,13 +60,13 @@ def test_another_build_is_a_change_and_another_python_is_not(previous, version, 
 @pytest.mark.parametrize(
     ("product", "configured", "wanted", "again"),
     [
-        ("Vault", {"transit": {"disabled": False}}, {"transit": {"disabled": True}}, ["n1", "n2"]),
+        ("Vault", {"transit": {"disabled": False}}, {"transit": {"disabled": True}}, ALL),
         ("Vault", {"transit": {"disabled": True}}, {}, []),
         ("Vault", {}, {"transit": {"disabled": False}}, []),
         ("holdfast", {"transit": {"disabled": False}}, {"transit": {"disabled": True}}, []),
     ],
 )
-def test_the_standbys_restart_again_after_a_migration_to_unseal_keys(playbook, product, configured, wanted, again):
+def test_all_servers_restart_again_after_a_migration_to_unseal_keys(playbook, product, configured, wanted, again):
     inspection = {**host(version=OLD)["_holdfast_node_seen"], "seal": {"configured": configured, "wanted": wanted}}
     plan = planned(playbook, {name: {"_holdfast_node_seen": inspection} for name in ALL}, {"product": product})
     assert plan.get("restarting_again", []) == again
