@@ -23,7 +23,7 @@ from ..._http.host_client import Api
 from .keys import KeyTrial, Proof
 
 MAX_NAMES = 5  # In a message.
-PLUGIN_ADVICE = "Give the servers and the inventory their plugins (docs/start/releases.md), or disable them"
+PLUGIN_ADVICE = "Give them their plugins, as with holdfast_plugins (docs/start/releases.md), or disable them"
 OBJECTS = {"mounts": "mount", "auth_methods": "auth method", "policies": "policy"}
 
 

@@ -19,7 +19,8 @@ from .plan import RecoveryPlan
 def of_recovery(inputs: RunInputs, plan: RecoveryPlan) -> t.Iterator[Change]:
     survivor = plan["survivor"]["node_id"]
     if inputs.check_mode and plan["stage"] != "finished":
-        yield Change(f"brought the cluster back into service, with the data of {survivor}")
+        servers = "the other servers" if plan["stage"] == "rejoin" else "the cluster"
+        yield Change(f"brought {servers} back into service, with the data of {survivor}")
     if started := plan["starting"]:
         yield Change(f"brought {', '.join(started)} back into service, with the data of {survivor}", started=started)
     yield from of_firewalls(inputs, plan)
