@@ -146,8 +146,14 @@ def test_an_unreadable_snapshot_moves_its_mounts_after_the_restore(program, tmp_
         assert server.restore(token=server.log_in(), allow_newer_token=True)["moved_mounts"] == MOUNTS
         assert server.state() == ("saved", MOUNTS)
 
+        server.call("secret/app", value="later")
+        for check in (True, False):
+            with pytest.raises(ModuleFailed, match=f"the auth plugin ldap v{OLD}.*allow_missing_plugins"):
+                server.restore(check, token=token)
+        assert server.state() == ("later", MOUNTS)
+
         with pytest.raises(ModuleFailed, match=f"The data is restored.*the auth plugin ldap v{OLD}") as failure:
-            server.restore(token=token)
+            server.restore(token=token, allow_missing_plugins=True)
         assert failure.value.result["changed"]
         assert server.state() == ("saved", [])
 

@@ -52,7 +52,8 @@ class Fit:
     """The result of the comparison.
 
     `moved` has the mounts that `edits` give another version. `missing` has those for which the servers have no plugin,
-    and `entries` what holdfast_plugins lacks for them.
+    and `entries` what holdfast_plugins lacks for them. With `needs_later_move`, the snapshot has other plugins than the
+    servers, and cannot be read.
     """
 
     edits: dict[bytes, Edit] = dataclasses.field(default_factory=dict)
@@ -61,6 +62,7 @@ class Fit:
     entries: list[str] = dataclasses.field(default_factory=list)
     unconfirmed: Unconfirmed = dataclasses.field(default_factory=Unconfirmed)
     warnings: list[str] = dataclasses.field(default_factory=list)
+    needs_later_move: bool = False
 
     def check(self, path: str, override: str) -> None:
         """Raise Refused if the servers could not load a mount of the snapshot at `path`."""
@@ -188,7 +190,7 @@ def _compare_names(path: str, stored: t.Sequence[Registration], servers: Servers
             "first give the servers the snapshot's own versions"
         )
         plugins = [[plugin.kind, plugin.name, plugin.version] for plugin in changed]
-        return Fit(unconfirmed=Unconfirmed(plugins=plugins, cause=cause), warnings=[warning])
+        return Fit(unconfirmed=Unconfirmed(plugins=plugins, cause=cause), warnings=[warning], needs_later_move=True)
     fit = Fit()
     if is_older:
         add_removed_types(fit, unreadable)

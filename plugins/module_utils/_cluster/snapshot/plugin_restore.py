@@ -13,10 +13,10 @@ import typing as t
 from ansible.module_utils.basic import AnsibleModule
 
 from ..._base import overrides
-from ..._base.errors import KeyStoreError, NotPossible, RaftError
+from ..._base.errors import Forbidden, KeyStoreError, NothingChanged, NotPossible, RaftError
 from ..._base.products import HOLDFAST, OPENBAO
 from ..._http.client import Client
-from .. import module_base, plugin_mounts, token
+from .. import capabilities, module_base, plugin_mounts, token
 from . import editing, plugin_fit, restored_mounts
 from .metadata import Snapshot, SnapshotContents
 from .plugin_fit import Fit, Servers
@@ -50,7 +50,23 @@ class PluginRestore:
         self._spare_token = ""
         self._error = ""
         self._fit = Fit() if job.holdfast else self._compare()
+        if self._fit.needs_later_move and not job.other_cluster:
+            self._check_token()
         _check(module, self._fit)
+
+    def _check_token(self) -> None:
+        """Raise NothingChanged if this token could not move the mounts after the restore."""
+        needs = {"sys/auth": ("read",), "sys/mounts": ("read",), plugin_mounts.RELOAD: capabilities.UPDATE}
+        with overrides.checking(overrides.MISSING_PLUGINS, self._module.params["allow_missing_plugins"]):
+            try:
+                capabilities.check(self._job.cluster.leader(), needs)
+            except Forbidden:
+                raise NothingChanged(
+                    f"{self._fit.unconfirmed.cause}. No given key decrypts {self._job.path}, and this token could not "
+                    "move its mounts afterwards, so their logins would fail. Give the run the unseal keys, or a token "
+                    "that may list, tune and reload the mounts. To do without these mounts until the playbook build "
+                    f"has moved them, set allow_missing_plugins (in the playbooks: {overrides.MISSING_PLUGINS.setting})"
+                ) from None
 
     def _compare(self) -> Fit:
         job = self._job
