@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import dataclasses
 import functools
 import json
 import os
@@ -151,6 +152,7 @@ class Sequence:
             variables = {"snapshot_file": path}
 
         result = self.perform(Task("restore", variables, own_play=own_play, is_done=self._has_data_of(saved)))
+        before = dataclasses.replace(before, model=self.oracle.model)  # Cutting a standby off writes a secret.
         self.oracle.model = saved.model
         files = self.backups.saved_by_restores() - older_files
         assert files, "the restore has saved no snapshot first"

@@ -99,6 +99,14 @@ def begin(playbook, before, planned=None, registered=None, **variables):
     return run, {**run.described(), **closing.plan_check(run, nodes), **NO_WORK, **(planned or {})}
 
 
+@pytest.mark.parametrize(("leader", "is_retired"), [("n1", False), ("old", True), ("", False)])
+def test_the_plan_says_whether_a_retired_host_leads(leader, is_retired):
+    run, _plan = begin("build", HEALTHY)
+    standby = leaders.read_nodes(run, Servers(statuses=HEALTHY), NAMES)["n2"]
+    nodes = {host: dataclasses.replace(standby, is_leader=host == leader) for host in (*NAMES, "old")}
+    assert closing.plan_check(run, nodes)["before"]["has_retired_leader"] is is_retired
+
+
 def check(playbook, before, after, **options):
     run, planned = begin(playbook, before, **options)
     servers = Servers(raft_info=after)
