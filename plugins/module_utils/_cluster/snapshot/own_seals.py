@@ -41,9 +41,9 @@ class SealRecords(SnapshotContents):
 
     def entry(self, key: bytes, value: bytes) -> None:
         if record := KEY_RECORD.fullmatch(key):
-            self.keys.setdefault(record["uuid"].decode(), {})[key] = value
+            self.keys.setdefault(str(record["uuid"], "utf-8"), {})[key] = value
         elif namespace := ENTRY.fullmatch(key):
-            self._parents[namespace["uuid"].decode()] = (namespace["parent"] or b"").decode()
+            self._parents[str(namespace["uuid"], "utf-8")] = str(namespace["parent"] or b"", "utf-8")
             self._values[key] = value
         elif key.startswith(b"core/"):
             super().entry(key, value)
