@@ -171,6 +171,10 @@ class Sequence:
         self.cluster.stop_all()
         for directory in ("etc", "lib", "run"):
             shutil.rmtree(self.home / "cluster" / directory)
+        if self.mishap.name == "other_ca":  # The manual lets it bring a new CA, which the team's login must trust.
+            self.mishap.begin()
+            self.mishap.keep_ca()
+            self.mishap.undo()
         self.backups.put_keys_in_place(saved)
         self.oracle.model = saved.model
         variables = {"holdfast_snapshot_file": path, "holdfast_confirm": "local", "holdfast_take_over": True}
@@ -412,8 +416,6 @@ class Sequence:
             self.mistaken_inventories.append(self.cluster.distort(self.variables))
             if self.mishap.edits and self._has_applied(self.mishap.edits):  # The edit then stays.
                 self.variables.update(self.mishap.edits)
-            if task.playbook == "rebuild" and self.mishap.name == "other_ca":  # The manual lets it bring a new CA.
-                self.mishap.keep_ca()
             self.mishap.undo()
         self.backups.follow_reminders()
         return result
