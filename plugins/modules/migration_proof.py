@@ -234,6 +234,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     accepted = [name for name in finding_names if name in expected.accepted]
     accepted += [f"{path}:{UNUSABLE}" for path in sorted(unusable)]
     unaccepted = [name for name in finding_names if name not in expected.accepted]
+    unread_namespaces = {*old.sealed, *new.sealed, *old.unread_namespaces()}
     advice = "Do not use the new cluster"
     if unaccepted:
         names = shortened(unaccepted, MAX_IN_MESSAGE)
@@ -244,7 +245,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
         advice,
         changed=bool(comparison.stale_tokens),
         counts=dict(comparison.counts),
-        settings_only=sorted({*old.sealed, *new.sealed} | (set(old.settings_only) & set(new.settings_only))),
+        settings_only=sorted(unread_namespaces | (set(old.settings_only) & set(new.settings_only))),
         not_compared=dict(comparison.excused),
         fields_not_compared=accepted,
     )

@@ -97,6 +97,11 @@ def _has_new_name(field: str, old: Item, new: Item) -> bool:
     return same(with_field.fields[field], without_field.fields.get(f"token_{field}"))
 
 
+def _is_inside(item: Item, namespaces: t.Iterable[str]) -> bool:
+    path = item.owner if item.kind == "token" else item.name
+    return any(path.startswith(namespace) and path != namespace for namespace in namespaces)
+
+
 class Comparison:
     """The result of comparing two inventories at the time `now`.
 
@@ -118,7 +123,8 @@ class Comparison:
         self.stale_tokens: list[str] = []
         self._logins = Logins(old)
         self._own_token = old.own_token
-        self._sealed = (*old.sealed, *new.sealed)
+        self._sealed = (*old.sealed, *new.sealed)  # A move seals each namespace that has its own seal.
+        self._unread = old.unread_namespaces()
         self._expired_children = self._logins.expired_with_parents(new, now)
         self._changed_policies: set[str] = set()
         kinds = {item.kind for inventory in (old, new) for item in inventory.items}
@@ -183,8 +189,10 @@ class Comparison:
         source, target = self._products
         if self._expected.leaves(item) or (new is None and self._expected.drops(item)):
             return "left behind"
-        if not (old and new) and self._is_behind_a_seal(item):
+        if not (old and new) and _is_inside(item, self._sealed):
             return "in a sealed namespace"
+        if not old and _is_inside(item, self._unread):
+            return "in a namespace that was not recorded"
         if any(item.kind in tables.LACKS_KINDS[product] for product in self._products):
             return "unknown to one product"
         if item.name in self._expected.replaced and new:
@@ -198,11 +206,6 @@ class Comparison:
         if old and old.name in self._expired_children:
             return "expired with a parent"
         return "expired" if old and self._has_expired(old, WHOLE) else ""
-
-    def _is_behind_a_seal(self, item: Item) -> bool:
-        """Return whether one side could not see an object. A move seals each namespace that has its own seal."""
-        path = item.owner if item.kind == "token" else item.name
-        return any(path.startswith(namespace) and path != namespace for namespace in self._sealed)
 
     def _has_expired(self, item: Item, field: str) -> bool:
         return field in item.expires and item.expires[field] <= self._now

@@ -126,6 +126,10 @@ class Inventory:
     own_token: str = ""
     sealed: list[str] = dataclasses.field(default_factory=list)
 
+    def unread_namespaces(self) -> list[str]:
+        """Return the namespaces that only have their names here, as all do in a file of version 0.11.0 or earlier."""
+        return [item.name for item in self.items if item.kind == "namespace" and item.name in self.settings_only]
+
 
 class Hasher:
     """The HMACs of one run.

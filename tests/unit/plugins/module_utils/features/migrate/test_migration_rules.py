@@ -74,6 +74,20 @@ def test_what_is_a_difference(old: Item | None, new: Item | None, report: dict[s
     assert len(Comparison(before, after, Expected.of(report), NOW).differences) == (not equal)
 
 
+def test_an_inventory_with_only_the_names_of_namespaces_still_proves_a_move() -> None:
+    pay = Item("namespace", "pay/", {}, owner="namespaces")
+    token = TOKEN._replace(owner="pay/auth/approle/login", created=NOW)
+    contents = [pay._replace(name="pay/eu/"), SECRET._replace(name="pay/kv/a"), token]
+    new = Inventory("openbao", "", items=[pay, SECRET, *contents])
+    old = Inventory("openbao", "", items=[pay], settings_only=["pay/"], busy_since=NOW, ended=NOW)
+    comparison = Comparison(old, new, Expected(), NOW)
+    assert [entry["name"] for entry in comparison.differences] == [SECRET.name]
+    assert comparison.stale_tokens == []
+
+    whole = Inventory("openbao", "", items=[pay])
+    assert len(Comparison(whole, new, Expected(), NOW).differences) == 4
+
+
 @pytest.mark.parametrize(
     ("old", "new", "equal"),
     [
