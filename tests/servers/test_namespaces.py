@@ -73,6 +73,9 @@ def test_items_come_back_only_into_their_namespace(server):
         with pytest.raises(RaftError, match="namespace"):
             Run(server, item, target)()
 
+    with pytest.raises(RaftError, match="Only KV secrets"):
+        Run(server, "pay/auth/approle/role/web")
+
     everything = Run(server, f"pay/eu/kv/, pay/{ACL}web")
     server.call("pay/eu/sys/mounts/kv", "DELETE")
     server.call(f"pay/{ACL}web", "DELETE")

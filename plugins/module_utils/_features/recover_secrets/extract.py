@@ -82,6 +82,8 @@ class Extractor:
                 yield {item: self._policies(item, namespace + POLICIES)}
             elif len(item) <= len(namespace):
                 yield {item: {"absent": "that is a namespace: name its KV mounts or its policies"}}
+            elif item.startswith(f"{namespace}auth/"):
+                raise RaftError(f"{item} is an auth path. Only KV secrets, KV mounts and policies can be recovered")
             elif not mount:
                 yield {item: {"absent": self._similar_mounts(item)}}
             elif (mount_type := self._mounts[mount]["type"]) not in kv.ENGINES:
