@@ -183,12 +183,17 @@ def conclude(differences: list[dict[str, str]], problem: str, advice: str, **res
     )
 
 
-def revoke(reader: Reader, accessor: str) -> None:
-    try:
-        reader.leader.put("auth/token/revoke-accessor", {"accessor": accessor})
-    except ApiError as exc:
-        if not exc.says(*server_texts.UNKNOWN_ACCESSOR):
-            raise
+def revoke(reader: Reader, inventory: record.Inventory, accessors: t.Iterable[str]) -> None:
+    """Revoke each token in its own namespace, because no other one accepts its accessor."""
+    namespaces = [item.name for item in inventory.items if item.kind == "namespace"]
+    owners = {item.name: item.owner for item in inventory.items if item.kind == "token"}
+    for accessor in accessors:
+        namespace = max((path for path in namespaces if owners[accessor].startswith(path)), key=len, default="")
+        try:
+            reader.leader.below(namespace).put("auth/token/revoke-accessor", {"accessor": accessor})
+        except ApiError as exc:
+            if not exc.says(*server_texts.UNKNOWN_ACCESSOR):
+                raise
 
 
 def recorded(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expected: Expected) -> dict[str, t.Any]:
@@ -220,8 +225,7 @@ def compared(module: AnsibleModule, reader: Reader, hasher: record.Hasher, expec
     new = survey.take()
     comparison = Comparison(old, new, expected, reader.now())
     if not module.check_mode:
-        for accessor in comparison.stale_tokens:
-            revoke(reader, accessor)
+        revoke(reader, new, comparison.stale_tokens)
     unusable = {path for path in survey.unreadable if f"{path}:{UNUSABLE}" in expected.accepted}
     all_differences = [*unreadable(survey), *comparison.differences]
     differences = [entry for entry in all_differences if entry["name"] not in unusable]

@@ -204,6 +204,16 @@ def test_a_move_compares_the_namespaces(server, tmp_path):
         namespaces.unseal(new, "own/", key)
         assert proof(new, "compared")["settings_only"] == []
 
+        # Only the new cluster has these tokens, like those that were revoked after the snapshot of a busy cluster.
+        stale = {path: new.call(f"{path}auth/token/create", policies=["default"]) for path in ("", "pay/", "pay/eu/")}
+        busy = record.load(str(tmp_path / "inventory"))
+        busy.busy_since, busy.ended = busy.began, busy.ended + 3600
+        record.save(busy, str(tmp_path / "busy"))
+        assert proof(new, "compared", "busy")["changed"]
+        for path, token in stale.items():
+            client = Api(new.url, token["auth"]["client_token"])
+            assert client.request("GET", f"{path}auth/token/lookup-self").status_code == 403
+
         new.call("pay/eu/kv/data/app", data={"password": "value-2"})
         new.call("pay/auth/approle/role/web", token_ttl=60)
         new.call("pay/auth/token/revoke-accessor", accessor=accessor)
