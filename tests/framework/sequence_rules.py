@@ -150,7 +150,7 @@ class Judge:
     def repair(self) -> None:
         """Apply the inventory with a root token. If that fails, stop all servers first."""
         print("    repairing with a root token", flush=True)
-        with self._spare_token():
+        with self.spare_token():
             if self.servers.active_hosts() and self.controller.run(Task("build")).succeeded:
                 return
             self.controller.stop_all()
@@ -185,17 +185,18 @@ class Judge:
     def _finish_with_spare_token(self, task: Task) -> None:
         """Reach the state that the next step needs."""
         print("    going on with a root token", flush=True)
-        with self._spare_token():
+        with self.spare_token():
             if self.controller.team.token != "root" and self.controller.run(task).succeeded:
                 return
         self.repair()
-        with self._spare_token():
+        with self.spare_token():
             result = self.controller.run(task)
         if not result.succeeded:
             raise Stuck(result.error)
 
     @contextlib.contextmanager
-    def _spare_token(self) -> t.Iterator[None]:
+    def spare_token(self) -> t.Iterator[None]:
+        """Give the runs in the block a root token."""
         self.access.uses_spare_token = True
         try:
             yield

@@ -257,6 +257,20 @@ class Sequence:
         self.oracle.watch(path)
         self.perform(Task("configure", {"holdfast_config": entries}, is_done=lambda _: bool(self._read(path))))
         self.oracle.expect(path)
+        if "namespaces" in self.team.features:
+            self.judge.holds("namespaces", lambda: self._check_undeclared_mount(entries))
+
+    def _check_undeclared_mount(self, entries: list[Variables]) -> None:
+        """Check that the drift report and the export have the mount in a nested namespace."""
+        mount = f"{RECOVERED_NAMESPACE}sys/mounts/{KV}"
+        file = self.home / f"export-{self.number}.yml"
+        variables = {"holdfast_config": entries, "holdfast_config_show_drift": True}
+        with self.judge.spare_token():
+            report = self.cluster.run(Task("configure", variables), is_dry=True)
+            export = self.cluster.run(Task("export_config", {"holdfast_export_file": file}))
+        assert f"drift: {mount} has no entry" in report.text, report.error
+        assert export.succeeded, export.error
+        assert mount in file.read_text()
 
     def status(self) -> None:
         def is_done(result: Result) -> bool:
@@ -267,7 +281,11 @@ class Sequence:
             unfit_host = self.mishap.cut_off_host if self.mishap.is_active else ""
             return not unfit_host or any(re.search(rf"\b{unfit_host}\b", json.dumps(entry)) for entry in findings)
 
-        self.perform(Task("status", is_done=is_done))
+        result = self.perform(Task("status", is_done=is_done))
+        if result and "namespaces" in self.team.features:
+            unchecked = json.dumps(result.report.get("not_checked"))
+            if RECOVERED_NAMESPACE in unchecked:
+                self.judge.record("success", "namespaces", f"status has not checked {unchecked}")
 
     def drill(self) -> None:
         self.perform(Task("drill", {"holdfast_snapshot_file": self.backups.download()}))
