@@ -100,6 +100,11 @@ def test_items_come_back_only_into_their_namespace(server):
         Run(server, "own/kv/a")
 
 
+def test_a_mount_in_a_namespace_may_be_called_v1(server):
+    apply(server, *ENTRIES, entry("pay/sys/mounts/v1", type="transit"), entry("pay/v1/keys/a"))
+    assert server.read("pay/v1/keys/a")["name"] == "a"
+
+
 def test_drift_and_the_export_cover_every_namespace(server, tmp_path):
     for name, text in apply(server, *ENTRIES, check=True, show_policies=True)["policies"].items():
         server.call(ACL + name, policy=text)

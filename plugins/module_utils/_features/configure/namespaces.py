@@ -204,9 +204,9 @@ def _split(wanted: Configuration, names: t.Collection[str]) -> tuple[Configurati
         prune = all_within(name, wanted.prune)
         if name:  # Only now are the mounts and policies among them recognised.
             with _naming(name):
-                own_entries = entries.parse([entry.as_dict() for entry in own_entries])
-                prune = pruning.parse(prune)
-        resend = [entries.api_path(path) for path in all_within(name, wanted.resend)]
+                own_entries = entries.parse([{**entry.as_dict(), "path": _whole(entry.path)} for entry in own_entries])
+                prune = pruning.parse([_whole(path) for path in prune])
+        resend = [entries.api_path(_whole(path) if name else path) for path in all_within(name, wanted.resend)]
         return dataclasses.replace(wanted, entries=own_entries, prune=prune, resend=resend)
 
     parts = {}
@@ -215,6 +215,11 @@ def _split(wanted: Configuration, names: t.Collection[str]) -> tuple[Configurati
         if part.entries or part.prune:
             parts[name] = part
     return part_in(""), parts
+
+
+def _whole(path: str) -> str:
+    """Return a path as in a URL, so that parsing it again keeps the name of a mount called v1."""
+    return f"v1/{path}"
 
 
 def _all_new(wanted: Configuration) -> list[Change]:
