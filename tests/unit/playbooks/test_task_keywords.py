@@ -173,7 +173,7 @@ def test_a_failure_on_one_host_stops_all_hosts():
 def test_a_serial_play_that_must_end_after_a_lost_host_checks_that_first():
     for play in plays():
         if "serial" in play and "max_fail_percentage" in play:
-            assert module(play["tasks"][0])[1] == "tasks/check_earlier_hosts.yml", play["name"]
+            assert module(play["tasks"][0])[1].removeprefix("../") == "tasks/check_earlier_hosts.yml", play["name"]
 
 
 def test_a_task_that_ignores_a_lost_host_leaves_all_errors_to_a_later_one():

@@ -219,7 +219,7 @@ def test_a_replaced_program_is_noticed(tmp_path):
 @pytest.mark.parametrize(("auth_types", "staying"), [(["ldap"], set()), (["jwt"], {"auth/staff/"})])
 def test_a_migration_leaves_behind_what_the_new_cluster_lacks(source, auth_types, staying):
     check = Check(mock.Mock(product=source, get=lambda _path: {}), "openbao", [], types={"auth": auth_types})
-    check._mounts({"auth/staff/": {"type": "ldap"}, "auth/token/": {"type": "token"}})
+    check._mounts({"": {"auth/staff/": {"type": "ldap"}, "auth/token/": {"type": "token"}}})
     assert check._staying == staying
 
 
