@@ -5,6 +5,7 @@ minor_changes:
   - migrate - the dry run names what the proof will not compare.
   - The manual has pages on namespaces, LDAP logins and database secrets.
 bugfixes:
+  - configure - a mount that is called ``v1`` keeps that name inside a namespace.
   - restore, raft_snapshot - what clients write in a namespace with its own seal stays readable after a restore.
 breaking_changes:
   - >-
